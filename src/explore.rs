@@ -230,6 +230,7 @@ fn search(
             options: &options,
             n_pairs,
             known: &known,
+            is_accepted: &|result| accepted.accepts(result),
         };
         report.pairs = pairs
             .run(&mut on_event)

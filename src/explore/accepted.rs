@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use interlock_model_runner::internal::{FaultKinds, TestResult};
+use interlock_model_runner::internal::{Failure, FaultKinds, TestResult};
 use interlock_model_runner::{Discovery, FoundModel};
 use interlock_reports::internal::{ExploreReport, counted};
 
@@ -76,7 +76,7 @@ impl Accepted {
     /// Returns `true` if a result is accepted, or will be once the run is complete.
     pub(super) fn accepts(&self, result: &TestResult) -> bool {
         if self.accepts_new && !self.has_failed_canary {
-            return Symptom::of(result, self.faults).is_some();
+            return !Symptom::of(result, self.faults).is_empty();
         }
         self.has(result)
     }
@@ -113,18 +113,12 @@ impl Accepted {
     }
 
     fn has(&self, result: &TestResult) -> bool {
-        match (
-            self.tests.get(&result.run.name),
-            Symptom::of(result, self.faults),
-        ) {
-            (Some(known), Some(symptom)) => {
-                !self.has_failed_canary
-                    && Symptom::further(result)
-                        .chain([symptom])
-                        .all(|it| it.is_covered_by(known))
-            }
-            _ => false,
-        }
+        let symptoms = Symptom::of(result, self.faults);
+        self.tests.get(&result.run.name).is_some_and(|known| {
+            !self.has_failed_canary
+                && !symptoms.is_empty()
+                && symptoms.iter().all(|it| it.is_covered_by(known))
+        })
     }
 
     fn name_outdated(&self, gone: &GoneTests, report: &mut ExploreReport) {
@@ -141,7 +135,6 @@ impl Accepted {
             } else if !test.is_accepted
                 && let Some(symptom) = Symptom::of(&test.result, self.faults)
                     .into_iter()
-                    .chain(Symptom::further(&test.result))
                     .find(|it| !it.is_covered_by(known))
             {
                 let symptom = symptom.of_any_place();
@@ -176,6 +169,12 @@ impl Accepted {
 
         for test in &mut report.tests {
             test.is_accepted = self.accepts(&test.result);
+            if (test.result.run.failure.as_ref()).is_some_and(Failure::has_too_many_forms) {
+                report.notes.push(format!(
+                    "{} fails in too many ways to list, so its entry accepts every failure of their kind",
+                    test.label
+                ));
+            }
         }
         report.notes.push(if has_changed {
             format!("wrote {FILE} with {}; commit it", counted(n_tests, "test"))
@@ -189,12 +188,13 @@ impl Accepted {
 /// Updates a test's entries. Those that need other faults than the `enabled` ones stay as they are.
 fn record(tests: &mut TestTable<Symptom>, result: &TestResult, enabled: FaultKinds) {
     let known = tests.entry(result.run.name.clone()).or_default();
+    let symptoms = Symptom::of(result, enabled);
     if result.has_passed() {
         known.retain(|earlier| !earlier.faults.is_subset(enabled));
-    } else if let Some(symptom) = Symptom::of(result, enabled) {
+    } else if let Some(first) = symptoms.first().copied() {
         // A search may miss a rare failure, so only a pass counts as its fix.
-        known.retain(|earlier| earlier.is_failure() || earlier.faults != symptom.faults);
-        for symptom in Symptom::further(result).chain([symptom]) {
+        known.retain(|earlier| earlier.is_failure() || earlier.faults != first.faults);
+        for symptom in symptoms {
             if !symptom.is_covered_by(known) {
                 known.push(symptom);
             }
@@ -208,9 +208,7 @@ fn record(tests: &mut TestTable<Symptom>, result: &TestResult, enabled: FaultKin
 
 #[cfg(all(test, unix))]
 mod tests {
-    use interlock_model_runner::internal::{
-        Failure, FailureKind, ModelRun, TestOutcome, Unexplored,
-    };
+    use interlock_model_runner::internal::{FailureKind, ModelRun, TestOutcome, Unexplored};
     use interlock_reports::internal::ExploredTest;
 
     use super::*;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use interlock_model_runner::internal::{
-    FailureKind, FaultKinds, TestOutcome, TestResult, Unexplored,
+    Failure, FailureKind, FaultKinds, TestOutcome, TestResult, Unexplored,
 };
 use serde::Deserialize;
 
@@ -22,7 +22,7 @@ pub(super) struct Symptom {
     /// The kinds of fault that a run needs in order to show it.
     pub(super) faults: FaultKinds,
     kind: SymptomKind,
-    /// The hash of a failure's statements. An entry without one accepts every failure of its kind.
+    /// The hash of a failing statement. An entry without one accepts every failure of its kind.
     pub(super) fingerprint: Option<u32>,
 }
 
@@ -36,45 +36,46 @@ enum SymptomKind {
 }
 
 impl Symptom {
-    /// Returns the symptom of a result, in a run with the `enabled` kinds of fault.
-    pub(super) fn of(result: &TestResult, enabled: FaultKinds) -> Option<Symptom> {
-        let failure = result.run.failure.as_ref();
+    /// Returns the symptoms of a result, in a run with the `enabled` kinds of fault. A pass has none.
+    pub(super) fn of(result: &TestResult, enabled: FaultKinds) -> Vec<Symptom> {
         let kind = match result.outcome {
             TestOutcome::Passed
             | TestOutcome::NotConcurrent
             | TestOutcome::Ignored
-            | TestOutcome::NotExplored(Unexplored::Interrupted) => return None,
+            | TestOutcome::NotExplored(Unexplored::Interrupted) => return Vec::new(),
             TestOutcome::NotExplored(_) => SymptomKind::NotExplored,
             TestOutcome::Unsupported { .. } => SymptomKind::NotSupported,
             TestOutcome::Failed => {
-                failure.map_or(SymptomKind::Fails, |it| SymptomKind::of(it.kind))
+                let failure = result.run.failure.clone().unwrap_or_default();
+                // Either test of a pair may be the victim, at any of its statements.
+                let is_pair = !result.shared.is_empty();
+                return Symptom::of_failure(&failure, !is_pair && !failure.has_too_many_forms());
             }
         };
-        let faults = if result.outcome == TestOutcome::Failed || result.has_ended_before_faults() {
-            result.failing_faults()
-        } else {
-            enabled
+        let faults = match result.has_ended_before_faults() {
+            true => result.failing_faults(),
+            false => enabled,
         };
-        let fingerprint = failure.and_then(|it| it.fingerprint).unwrap_or(UNSCHEDULED);
-        Some(Symptom {
+        vec![Symptom {
             faults,
             kind,
-            fingerprint: (result.outcome == TestOutcome::Failed).then_some(fingerprint),
-        })
+            fingerprint: None,
+        }]
     }
 
-    /// Returns the symptoms of the failures that the search has found after the first.
-    pub(super) fn further(result: &TestResult) -> impl Iterator<Item = Symptom> {
-        let further = result
-            .run
-            .failure
-            .iter()
-            .flat_map(|failure| &failure.further);
-        further.map(|it| Symptom {
-            faults: it.faults.iter().map(|fault| fault.kind).collect(),
-            kind: SymptomKind::of(it.kind),
-            fingerprint: Some(it.fingerprint.unwrap_or(UNSCHEDULED)),
-        })
+    fn of_failure(failure: &Failure, has_fingerprints: bool) -> Vec<Symptom> {
+        let further = (failure.further.iter()).map(|it| (it.kind, &it.faults, &it.fingerprints));
+        let first = (failure.kind, &failure.faults, &failure.fingerprints);
+        let mut symptoms = Vec::new();
+        for (kind, faults, fingerprints) in [first].into_iter().chain(further) {
+            let unscheduled = fingerprints.is_empty().then_some(&UNSCHEDULED);
+            symptoms.extend(fingerprints.iter().chain(unscheduled).map(|it| Symptom {
+                faults: faults.iter().map(|fault| fault.kind).collect(),
+                kind: SymptomKind::of(kind),
+                fingerprint: has_fingerprints.then_some(*it),
+            }));
+        }
+        symptoms
     }
 
     /// Returns the symptom that stands for all failures of this kind.

@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #040a2155"]"#,
+            r#""sample/lib::race" = ["fails #618a9297"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -135,7 +135,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
 /// Files switch on the bugs of `known` and `new`. Each bug needs one switch between two threads.
 const TWO_BUGS: &str = r#"
 use std::sync::{atomic::{AtomicU32, Ordering::SeqCst}, mpsc};
-use std::thread::{scope, spawn};
+use std::{thread::{scope, sleep, spawn}, time::Duration};
 fn has(file: &str) -> bool { std::path::Path::new(file).exists() }
 fn loses_an_update(bug: &str) -> bool {
     let (count, is_on) = (AtomicU32::new(0), has(bug));
@@ -154,6 +154,24 @@ fn work() {
     assert!(!loses_an_update("known"));
     assert!(!loses_an_update("new"));
 }
+#[test] fn polls() {
+    let (is_early, is_late) = (loses_an_update("known"), loses_an_update("new"));
+    while is_early { sleep(Duration::from_millis(10)); }
+    while is_late { sleep(Duration::from_millis(25)); }
+}
+#[test] fn dies() {
+    let (sender, replies) = mpsc::channel();
+    let own = sender.clone();
+    spawn(move || {
+        assert!(!loses_an_update("new"));
+        if !loses_an_update("known") { own.send(()).unwrap() }
+    });
+    replies.recv().unwrap();
+}
+#[test] fn exits() {
+    if loses_an_update("known") { std::process::exit(1) }
+    if loses_an_update("new") { std::process::exit(2) }
+}
 #[test] fn fails_at_first() {
     assert!(!loses_an_update("new"));
     assert!(!has("known"));
@@ -166,13 +184,13 @@ fn an_accepted_failure_hides_no_other() {
     scratch.package(TWO_BUGS).write("known", "");
     let explore =
         |more: &[&str]| scratch.run(&[&["test", "--explore", "--pairs=0"], more].concat());
-    explore(&["--accept"]).assert_exit(0, "4 accepted");
+    explore(&["--accept"]).assert_exit(0, "7 accepted");
     scratch.package(&format!("\n\n{TWO_BUGS}"));
-    explore(&["--seed=1"]).assert_exit(0, "4 accepted");
+    explore(&["--seed=1"]).assert_exit(0, "7 accepted");
 
     scratch.write("new", "");
     explore(&[])
-        .assert_exit(1, "4 failed")
+        .assert_exit(1, "7 failed")
         .assert_exit(1, "a message on `work::replies`")
         .assert_exit(
             1,
@@ -182,11 +200,33 @@ fn an_accepted_failure_hides_no_other() {
     for file in [ACCEPTED, REGRESSIONS] {
         std::fs::remove_file(scratch.0.join(file)).unwrap();
     }
-    explore(&["--accept"]).assert_exit(0, "4 accepted");
-    for entry in entries(&scratch, ACCEPTED) {
-        assert_eq!(entry.matches('#').count(), 2, "{entry}");
-    }
-    explore(&["--seed=2"]).assert_exit(0, "4 accepted");
+    explore(&["--accept"]).assert_exit(0, "7 accepted");
+    explore(&["--seed=2"]).assert_exit(0, "7 accepted");
+}
+
+/// Two tests that use one slot disturb each other.
+const SLOTS: &str = r#"
+static SLOTS: std::sync::Mutex<[u8; 4]> = std::sync::Mutex::new([0; 4]);
+fn keeps(slot: usize, value: u8) {
+    SLOTS.lock().unwrap()[slot] = value;
+    let found = SLOTS.lock().unwrap()[slot];
+    assert_eq!(found, value);
+}
+#[test] fn slot_a() { keeps(0, 1) }
+#[test] fn slot_b() { keeps(0, 2) }
+#[test] fn slot_c() { keeps(1, 3); work() }
+#[test] fn slot_d() { keeps(if has("careless") { 1 } else { 2 }, 4) }
+"#;
+
+#[test]
+fn an_accepted_test_or_pair_hides_no_other_pair() {
+    let scratch = Scratch::with_warm_target("explore-accept-pairs");
+    (scratch.package(&format!("{TWO_BUGS}{SLOTS}"))).write("known", "");
+    let explore = |flag: &str| scratch.run(&["test", "--explore", "slot_", flag]);
+    explore("--accept").assert_exit(0, "; 2 pairs tried; 4 pairs left");
+    explore("--seed=1").assert_exit(0, "2 accepted");
+    scratch.write("careless", "");
+    explore("--seed=1").assert_exit(1, "slot_c + slot_d ... FAILED");
 }
 
 fn check_unusable_files(scratch: &Scratch) {

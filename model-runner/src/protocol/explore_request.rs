@@ -10,6 +10,8 @@ pub(crate) const SEARCH_VARIABLE: &str = "INTERLOCK_OVERLAY_SEARCH";
 pub(crate) const PROGRAM_VARIABLE: &str = "INTERLOCK_OVERLAY_PROGRAM";
 /// The number of lines that the file of [`ExploreRequest::changes`] may have.
 pub(crate) const CHANGED_FUNCTIONS_MAX: usize = 1 << 14;
+/// The number of failures after which [`ExploreRequest::accepts_all`] ends a search at the next.
+pub(crate) const FURTHER_FAILURES_MAX: usize = 32;
 
 /// The variable that is set for a plain run whose test is known to do without io_uring.
 pub(crate) const FALLBACK_VARIABLE: &str = "INTERLOCK_OVERLAY_HAS_FALLBACK";
@@ -40,7 +42,7 @@ pub(crate) struct ExploreRequest {
     pub(crate) tolerates_faults: bool,
     /// `true` if a search of scenarios goes on after a failure.
     pub(crate) all_failures: bool,
-    /// The failures after which the search goes on: each one's fingerprint, and the ids of the faults that it needs.
+    /// The failures after which the search goes on: each fingerprint, with the ids of the faults that it needs.
     pub(crate) accepted: Vec<(u32, Vec<String>)>,
     /// `true` if it goes on after any failure, and reports them all.
     pub(crate) accepts_all: bool,

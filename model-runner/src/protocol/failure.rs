@@ -5,6 +5,7 @@ use std::path::Path;
 use serde::Deserialize;
 
 use crate::protocol::bound::Counted;
+use crate::protocol::explore_request::FURTHER_FAILURES_MAX;
 use crate::protocol::faults::Fault;
 use crate::protocol::scenario::{FurtherFailure, Scenario};
 use crate::protocol::step::FailureStep;
@@ -55,8 +56,8 @@ pub struct Failure {
     pub scenario: Option<Scenario>,
     /// The other failures of the test.
     pub further: Vec<FurtherFailure>,
-    /// A hash of the failing statements, if the search was told of accepted failures.
-    pub fingerprint: Option<u32>,
+    /// A hash of each failing statement, if the search was told of accepted failures.
+    pub fingerprints: Vec<u32>,
     /// The test's output, and the account of a hang.
     #[serde(flatten)]
     pub diagnosis: Diagnosis,
@@ -116,6 +117,18 @@ pub struct RelatedLint {
 }
 
 impl Failure {
+    /// Returns the fingerprints of this failure and of the further ones.
+    pub(crate) fn all_fingerprints(&self) -> impl Iterator<Item = u32> {
+        let further = self.further.iter().flat_map(|it| &it.fingerprints);
+        self.fingerprints.iter().chain(further).copied()
+    }
+
+    /// Returns `true` if the test has more failures than a search lists.
+    #[must_use]
+    pub fn has_too_many_forms(&self) -> bool {
+        self.further.len() >= FURTHER_FAILURES_MAX
+    }
+
     /// Returns `true` if two failures have the same signature at the end of their tokens, or lack one and have the same message.
     pub(crate) fn is_like(&self, other: &Failure) -> bool {
         match [self, other].map(|it| it.token.rsplit_once('~')) {

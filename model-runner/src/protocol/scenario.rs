@@ -4,6 +4,7 @@ use serde::Deserialize;
 
 use super::failure::FailureKind;
 use super::story::words;
+use crate::protocol::faults::Fault;
 
 /// The calls of a failing execution.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
@@ -69,7 +70,8 @@ pub struct FurtherFailure {
     pub scenario: Option<Scenario>,
     /// The injected faults.
     #[serde(default)]
-    pub faults: Vec<super::faults::Fault>,
-    /// See [`Failure::fingerprint`](super::failure::Failure::fingerprint).
-    pub fingerprint: Option<u32>,
+    pub faults: Vec<Fault>,
+    /// See [`Failure::fingerprints`](super::failure::Failure::fingerprints).
+    #[serde(default)]
+    pub fingerprints: Vec<u32>,
 }

@@ -2,6 +2,7 @@
 //!
 //! The pairs of a binary have a counted budget. They are tried in *waves*, with one pair for each resource.
 //! A resource gets no more after its first failure, since one careless test would fail with every partner.
+//! If that failure is accepted, the other tests of the resource go on.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -14,6 +15,7 @@ use crate::discover::{FoundModel, ModelId};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::dry_run::{DryRun, Resource};
 use crate::protocol::failure::Failure;
+use crate::protocol::faults::FaultKinds;
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::protocol::subject::tests_of_pair;
@@ -53,6 +55,8 @@ pub struct PairSearch<'a> {
     pub n_pairs: Option<usize>,
     /// The full names of the pairs that have failed before. They are always tried and reported.
     pub known: &'a BTreeSet<String>,
+    /// Tells whether a result that is no pass leaves the run green.
+    pub is_accepted: &'a dyn Fn(&TestResult) -> bool,
 }
 
 /// The account of the pairs of a run.
@@ -80,6 +84,10 @@ struct BinarySearch<'a> {
     meetings: Vec<Meeting>,
     chosen: BTreeSet<Pair>,
     decided: BTreeSet<Pair>,
+    /// The pairs that are left out, because one of their tests is in an accepted pair.
+    barred: BTreeSet<Pair>,
+    /// For each test, the fingerprints of its own accepted failures.
+    own_failures: Vec<BTreeSet<u32>>,
     work_left: u64,
     /// The work for one pair's executions. Many bugs of pairs need two switches, which take some luck.
     pair_work: u64,
@@ -101,7 +109,7 @@ impl PairSearch<'_> {
         {
             if results
                 .get(&test.id)
-                .is_none_or(|result| result.has_passed())
+                .is_none_or(|result| self.can_be_paired(result))
             {
                 binaries.entry(test.executable()).or_default().push(test);
             }
@@ -118,6 +126,14 @@ impl PairSearch<'_> {
             search.count(&mut counts);
         }
         Ok(counts)
+    }
+
+    /// Returns `true` if a test passes alone, or has only accepted failures that a pair's can be told from.
+    fn can_be_paired(&self, result: &TestResult) -> bool {
+        let failure =
+            (result.run.failure.as_ref()).filter(|_| result.outcome == TestOutcome::Failed);
+        result.has_passed()
+            || (failure.is_some_and(|it| !it.fingerprints.is_empty()) && (self.is_accepted)(result))
     }
 
     /// Returns the dry runs of one binary's tests. Those of other shards are run only if they may be needed.
@@ -175,6 +191,17 @@ impl<'a> BinarySearch<'a> {
         let tests = Vec::from_iter(dry_runs.iter().map(|(test, _)| *test));
         let footprints = footprints(dry_runs)?;
         let is_explored = Vec::from_iter(tests.iter().map(|test| results.contains_key(&test.id)));
+        let own_failures = Vec::from_iter(tests.iter().map(|test| {
+            let failure = results.get(&test.id).and_then(|it| it.run.failure.as_ref());
+            let earlier = request
+                .search
+                .accepted
+                .get(&test.name)
+                .into_iter()
+                .flatten();
+            let found = failure.into_iter().flat_map(Failure::all_fingerprints);
+            found.chain(earlier.map(|(it, _)| *it)).collect()
+        }));
         let searches = tests
             .iter()
             .filter_map(|test| results.get(&test.id)?.run.exploration.result);
@@ -194,6 +221,8 @@ impl<'a> BinarySearch<'a> {
             is_explored,
             chosen: BTreeSet::new(),
             decided: BTreeSet::new(),
+            barred: BTreeSet::new(),
+            own_failures,
             work_left,
         })
     }
@@ -249,7 +278,7 @@ impl<'a> BinarySearch<'a> {
                 meetings
                     .iter()
                     .flat_map(|meeting| &meeting.pairs)
-                    .min_by_key(|pair| self.cost(**pair)),
+                    .min_by_key(|pair| self.rough_cost(**pair)),
             );
             self.chosen.extend(&wave);
         }
@@ -278,7 +307,7 @@ impl<'a> BinarySearch<'a> {
             .copied();
         pairs
             .filter(|pair| !self.chosen.contains(pair))
-            .min_by_key(|pair| self.cost(*pair))
+            .min_by_key(|pair| self.rough_cost(*pair))
     }
 
     fn unlikely_wave(&mut self) -> Vec<Pair> {
@@ -328,6 +357,11 @@ impl<'a> BinarySearch<'a> {
         START_WORK + self.n_executions(pair) * self.work_per_execution(pair)
     }
 
+    /// Among pairs of about one cost, neighbours come first, and not those that a server has answered sooner.
+    fn rough_cost(&self, pair: Pair) -> u32 {
+        self.cost(pair).ilog2()
+    }
+
     fn explore_wave(&mut self, pairs: &[Pair], on_event: &mut dyn FnMut(ExploreEvent<'_>)) {
         let models = Vec::from_iter(
             pairs
@@ -336,7 +370,18 @@ impl<'a> BinarySearch<'a> {
         );
         let limits = (models.iter().zip(pairs))
             .map(|(model, pair)| (model.id.clone(), self.limits_of(*pair)));
-        let results = self.explore_quietly(&models, limits.collect(), on_event);
+        let mut accepted = self.request.search.accepted.clone();
+        for (model, pair) in models.iter().zip(pairs) {
+            let own = pair.iter().flat_map(|at| &self.own_failures[*at]);
+            let entries = accepted.entry(model.name.clone()).or_default();
+            entries.extend(own.map(|it| (*it, FaultKinds::default())));
+        }
+        let search = ExploreOptions {
+            limits: limits.collect(),
+            accepted,
+            ..self.plain_search()
+        };
+        let results = self.explore_quietly(&models, &search, on_event);
         for (pair, mut result) in pairs.iter().zip(results) {
             let has_verdict = result.has_passed() || result.outcome == TestOutcome::Failed;
             let has_failed = self.settle(*pair, &mut result, on_event);
@@ -346,8 +391,7 @@ impl<'a> BinarySearch<'a> {
                     let meeting = self.meetings.iter().find(|it| it.resource == *resource);
                     meeting.map_or(usize::MAX, |it| it.pairs.len())
                 });
-                self.meetings
-                    .retain(|meeting| !shared.contains(&meeting.resource));
+                self.close(*pair, &shared, (self.request.is_accepted)(&result));
                 result.shared = shared
                     .iter()
                     .map(|it| it.describe(&self.request.options.root))
@@ -360,6 +404,20 @@ impl<'a> BinarySearch<'a> {
             if has_failed || (result.has_passed() && self.request.known.contains(&result.run.name))
             {
                 on_event(ExploreEvent::Finished(&mut result));
+            }
+        }
+    }
+
+    /// Leaves out the pairs that would fail as this one has.
+    fn close(&mut self, failed: Pair, shared: &[Resource], is_accepted: bool) {
+        if !is_accepted {
+            return (self.meetings).retain(|meeting| !shared.contains(&meeting.resource));
+        }
+        let is_suspect = |pair: &mut Pair| pair.iter().any(|at| failed.contains(at));
+        for meeting in &mut self.meetings {
+            if shared.contains(&meeting.resource) {
+                self.barred.extend(meeting.pairs.extract_if(.., is_suspect));
+                meeting.unlikely_pairs.retain_mut(|pair| !is_suspect(pair));
             }
         }
     }
@@ -391,6 +449,13 @@ impl<'a> BinarySearch<'a> {
         if result.outcome != TestOutcome::Failed {
             return result.outcome == TestOutcome::NotExplored(Unexplored::NotRepeatable);
         }
+        let own = result.run.failure.as_ref();
+        let is_of_one_test = |it: u32| pair.iter().any(|at| self.own_failures[*at].contains(&it));
+        if own.is_some_and(|it| {
+            !it.fingerprints.is_empty() && it.all_fingerprints().all(is_of_one_test)
+        }) {
+            return false;
+        }
         let again = dry_run(
             &pair.map(|at| self.tests[at]),
             &|_| None,
@@ -402,35 +467,38 @@ impl<'a> BinarySearch<'a> {
         }
         let unexplored = pair.into_iter().filter(|at| !self.is_explored[*at]);
         let tests = Vec::from_iter(unexplored.map(|at| self.tests[at].clone()));
-        let results = self.explore_quietly(&tests, self.request.search.limits.clone(), on_event);
+        let results = self.explore_quietly(&tests, &self.plain_search(), on_event);
         let own = result.run.failure.as_ref();
         let is_the_same = |alone: &Failure| own.is_some_and(|own| own.is_like(alone));
         !(results.iter()).any(|alone| alone.run.failure.as_ref().is_some_and(is_the_same))
     }
 
-    /// Explores without faults, and reports only the progress.
+    /// Returns the options of the single tests, without faults and plain runs.
+    fn plain_search(&self) -> ExploreOptions {
+        let alone = self.request.search;
+        ExploreOptions {
+            seed: alone.seed,
+            steps: alone.steps,
+            limits: alone.limits.clone(),
+            first: alone.first.clone(),
+            accepted: alone.accepted.clone(),
+            skips_plain_runs: true,
+            ..ExploreOptions::default()
+        }
+    }
+
+    /// Explores, and reports only the progress.
     fn explore_quietly(
         &self,
         models: &[FoundModel],
-        limits: BTreeMap<ModelId, TestLimits>,
+        search: &ExploreOptions,
         on_event: &mut dyn FnMut(ExploreEvent<'_>),
     ) -> Vec<TestResult> {
-        let alone = self.request.search;
-        let search = ExploreOptions {
-            seed: alone.seed,
-            steps: alone.steps,
-            limits,
-            first: alone.first.clone(),
-            accepted: alone.accepted.clone(),
-            accepts_all: alone.accepts_all,
-            skips_plain_runs: true,
-            ..ExploreOptions::default()
-        };
         let options = RunOptions {
             shard: Shard::WHOLE,
             ..self.request.options.clone()
         };
-        explore(models, &search, &options, None, &mut |event| match event {
+        explore(models, search, &options, None, &mut |event| match event {
             ExploreEvent::Finished(result) => on_event(ExploreEvent::Paused {
                 name: result.run.name.clone(),
             }),
@@ -454,8 +522,9 @@ impl<'a> BinarySearch<'a> {
             left.extend(undecided);
             counts.has_more |= meeting.pairs.len() == PAIRS_MAX;
         }
-        // A known or unlikely pair is in none of those lists.
-        for pair in self.chosen.difference(&self.decided) {
+        // A known, unlikely or barred pair is in none of those lists.
+        let others = self.chosen.union(&self.barred);
+        for pair in others.filter(|pair| !self.decided.contains(*pair)) {
             let shared = self.footprints[pair[0]].shared_with(&self.footprints[pair[1]]);
             counts.left_on.extend(
                 shared

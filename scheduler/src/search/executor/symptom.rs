@@ -11,6 +11,8 @@ use crate::sys::Signal;
 
 /// The way in which `std` prints the error of a refused io_uring. A thread's panic at it is the tool's doing.
 const REFUSED_CALL: &str = "Os { code: 38,";
+/// The way in which it prints the error of a poisoned lock.
+const POISONED: &str = "PoisonError {";
 
 /// The number of characters of a message.
 const MESSAGE_CHARS_MAX: usize = 2_000;
@@ -150,6 +152,28 @@ impl Symptom {
             causes.push((panic.message.clone(), Some(&panic.place)));
         }
         causes
+    }
+
+    /// Returns the end of a process that has neither hung nor failed by a panic, in words that name no value.
+    pub(crate) fn ending(&self) -> Option<String> {
+        Some(match &self.kind {
+            Kind::Panic(_) => return None,
+            Kind::Error(error) => error.clone(),
+            Kind::Exit(code) => format!("Exit{code}"),
+            Kind::Killed(signal, _) => signal_name(*signal).to_string(),
+            _ => self.id().to_owned(),
+        })
+    }
+
+    /// Returns the panics, without those at a lock that another has poisoned.
+    pub(crate) fn own_panics(&self) -> impl Iterator<Item = (&str, &Place)> {
+        let last = match &self.kind {
+            Kind::Panic(panic) => Some(panic),
+            _ => None,
+        };
+        let all = last.into_iter().chain(&self.earlier_panics);
+        all.filter(|panic| !panic.message.contains(POISONED))
+            .map(|panic| (panic.message.as_str(), &panic.place))
     }
 
     /// Describes the failure. `stuck` has the names of the tasks that never end.

@@ -32,7 +32,7 @@ pub(crate) struct Table {
     /// The account of a hang without a lock cycle.
     pub(crate) explanation: Vec<String>,
     pub(crate) signature: Option<Signature>,
-    pub(crate) fingerprint: Option<u32>,
+    pub(crate) fingerprints: Vec<u32>,
     pub(crate) story: Option<Value>,
     /// The same story with more rows.
     pub(crate) long_story: Option<Value>,

@@ -2,22 +2,22 @@
 //!
 //! Such a failure is put aside, and is reported only if the search ends without a new one.
 
+use std::collections::BTreeSet;
+
 use super::{Halt, Search};
+use crate::explore_request::FURTHER_FAILURES_MAX;
 use crate::search::executor::budget::Stage;
 use crate::search::executor::run::Run;
-use crate::search::trace::signature::Signature;
 use crate::search::triage::{failure, further, nearby};
 use crate::shared::Seen;
 
-/// The number of distinct failures that a search puts aside.
-const N_FAILURES_MAX: usize = 32;
 /// The number of samples of a test whose default schedule fails, so that no stage can start from it.
 const N_SAMPLES: u64 = 200;
 
 /// A failure after which the search has gone on.
 pub(super) struct PutAside {
     run: Run,
-    signature: Signature,
+    fingerprints: BTreeSet<u32>,
     is_regression: bool,
 }
 
@@ -29,24 +29,27 @@ impl Search<'_> {
         if !request.needs_fingerprints() || run.scenario_run.is_some() {
             return false;
         }
-        let Some(signature) = nearby::fingerprinted(&mut self.oracle, run) else {
+        let Some((_, fingerprints)) = nearby::fingerprinted(&mut self.oracle, run) else {
             return false;
         };
         let faults = kinds_of_faults(run);
-        let is_known = self.put_aside.iter().any(|known| {
-            let known_faults = kinds_of_faults(&known.run);
-            known.signature == signature && known_faults.iter().all(|it| faults.contains(it))
-        });
-        if is_known {
+        let is_known = |fingerprint: &u32| {
+            self.put_aside.iter().any(|known| {
+                let known_faults = kinds_of_faults(&known.run);
+                known.fingerprints.contains(fingerprint)
+                    && known_faults.iter().all(|it| faults.contains(it))
+            })
+        };
+        if fingerprints.iter().all(is_known) {
             return true;
         }
-        let is_accepted = (signature.fingerprint).is_some_and(|it| request.accepts(it, &faults));
-        if !is_accepted || (request.accepts_all && self.put_aside.len() == N_FAILURES_MAX) {
+        let is_accepted = fingerprints.iter().all(|it| request.accepts(*it, &faults));
+        if !is_accepted || (request.accepts_all && self.put_aside.len() == FURTHER_FAILURES_MAX) {
             return false;
         }
         self.put_aside.push(PutAside {
             run: run.clone(),
-            signature,
+            fingerprints,
             is_regression,
         });
         true

@@ -1,6 +1,7 @@
 //! The reading of an execution's logs into steps that have places in the source.
 
 mod fates;
+pub(super) mod fingerprints;
 pub(super) mod frames;
 pub(super) mod history;
 pub(super) mod reader;

@@ -1,17 +1,16 @@
 //! The signature of a failure, by which a replay knows it again under another schedule.
 //!
 //! It follows a token's schedule, after a `~`. It hashes the text of the failing statements and not
-//! their line numbers or values, so it survives logging and edits elsewhere. Its *fingerprint* tells more failures
-//! apart, for `interlock-accepted.toml`. Both are stored by users, so neither may change.
+//! their line numbers or values, so it survives logging and edits elsewhere.
 
 use std::collections::BTreeSet;
 
+use super::fingerprints::in_cycle;
 use super::steps::{Row, StepKind};
 use crate::random::mix;
 use crate::search::base::places::{Place, Places};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
-use crate::shared::Actor;
 
 /// The number of lines that are read of one statement.
 const STATEMENT_LINES_MAX: usize = 12;
@@ -21,8 +20,8 @@ const STATEMENT_LINES_MAX: usize = 12;
 pub(crate) struct Signature {
     pub(crate) kind: Kind,
     hash: u32,
-    /// A hash of the rest, and of what the failure waits for or violates. It is in no token.
-    pub(crate) fingerprint: Option<u32>,
+    /// A hash of the [fingerprints](super::fingerprints), if those must match too. It is in no token.
+    pub(crate) of_fingerprints: Option<u64>,
 }
 
 /// The part of a signature that needs neither output nor steps. Its value is its letter.
@@ -56,11 +55,6 @@ impl Kind {
     pub(crate) fn needs_steps(self) -> bool {
         matches!(self, Kind::Cycle | Kind::Wait)
     }
-
-    /// Returns `true` for a hang without a cycle.
-    pub(crate) fn is_stall(self) -> bool {
-        matches!(self, Kind::Wait | Kind::Livelock)
-    }
 }
 
 impl Signature {
@@ -82,12 +76,7 @@ impl Signature {
                     texts.insert(source.unwrap_or_else(|| fixed_words(&message)));
                 }
             }
-            // The bystanders of a hang vary with the schedule.
-            Kind::Cycle => {
-                let holds = stuck.iter().flat_map(|row| &row.holders);
-                let holders = BTreeSet::from_iter(holds.map(|hold| hold.holder));
-                stuck.retain(|row| holders.contains(&row.actor));
-            }
+            Kind::Cycle => stuck = in_cycle(rows),
             Kind::Wait => stuck.retain(|row| row.actor == run.main_waiter()),
             Kind::Livelock => stuck.clear(),
             Kind::Victim => {
@@ -102,30 +91,9 @@ impl Signature {
 
         Some(Signature {
             kind,
-            hash: hash_of(0, &texts),
-            fingerprint: None,
+            hash: hash_of(0, &String::from_iter(texts)),
+            of_fingerprints: None,
         })
-    }
-
-    pub(crate) fn with_fingerprint(
-        self,
-        places: &Places<'_>,
-        run: &Run,
-        rows: &[Row],
-    ) -> Signature {
-        let mut seed = mix(self.kind as u64, self.hash.into());
-        let mut waits = Vec::new();
-        if let Some((violation, _)) = run.violation() {
-            let operation = run.scenario().calls()[violation.call_idx].operation;
-            seed = mix(seed, operation.0.into());
-        } else if self.kind.is_stall() {
-            waits = last_waits(run.main_waiter(), rows);
-        }
-        let texts = (waits.iter()).filter_map(|row| statement_at(places, &row.call.place));
-        Signature {
-            fingerprint: Some(hash_of(seed, &texts.collect())),
-            ..self
-        }
     }
 
     pub(crate) fn parse(text: &str) -> Option<Signature> {
@@ -144,7 +112,7 @@ impl Signature {
         let signature = Signature {
             kind,
             hash,
-            fingerprint: None,
+            of_fingerprints: None,
         };
         (signature.to_string() == text).then_some(signature)
     }
@@ -161,33 +129,8 @@ impl std::fmt::Display for Signature {
     }
 }
 
-fn hash_of(seed: u64, texts: &BTreeSet<String>) -> u32 {
-    let bytes = texts.iter().flat_map(|text| text.bytes());
-    bytes.fold(seed, |hash, byte| mix(hash, byte.into())) as u32
-}
-
-/// Returns the waits to which that of the test leads, through joins and locks. If it names nobody, as the end of a
-/// scope does, it may be for any thread.
-fn last_waits(test: Actor, rows: &[Row]) -> Vec<&Row> {
-    let stuck = Vec::from_iter(rows.iter().filter(|row| row.kind == StepKind::Stuck));
-    let awaited = |row: &Row| {
-        let actors = row.holders.iter().map(|hold| hold.holder).chain(row.joins);
-        Vec::from_iter(actors.filter(|actor| stuck.iter().any(|it| it.actor == *actor)))
-    };
-    let mut chain = vec![test];
-    let mut n_followed = 0;
-    while let Some(&actor) = chain.get(n_followed) {
-        n_followed += 1;
-        let waits = stuck.iter().filter(|row| row.actor == actor);
-        for next in waits.flat_map(|row| awaited(row)) {
-            if !chain.contains(&next) {
-                chain.push(next);
-            }
-        }
-    }
-    let may_be_awaited = |row: &Row| chain.len() == 1 && !row.is_await && !row.is_timed;
-    let last = stuck.iter().filter(|row| awaited(row).is_empty());
-    Vec::from_iter((last.copied()).filter(|row| chain.contains(&row.actor) || may_be_awaited(row)))
+pub(super) fn hash_of(seed: u64, text: &str) -> u32 {
+    text.bytes().fold(seed, |hash, byte| mix(hash, byte.into())) as u32
 }
 
 fn statement_at(places: &Places<'_>, (file, line): &Place) -> Option<String> {
@@ -196,7 +139,7 @@ fn statement_at(places: &Places<'_>, (file, line): &Place) -> Option<String> {
 
 /// Returns a line without its spaces, from the start of its chain of calls to its closing parenthesis.
 /// A block is left out, because prints may be added to it.
-fn statement(source: &str, line: usize) -> Option<String> {
+pub(super) fn statement(source: &str, line: usize) -> Option<String> {
     let lines = Vec::from_iter(source.lines().map(str::trim));
     let start = lines
         .get(..line)?

@@ -49,7 +49,7 @@ pub(crate) fn report(
 ) -> Conclusion {
     let first_output = oracle.runs.server.output();
     // A new failure must not be simplified into an accepted one.
-    let signature = nearby::fingerprinted(oracle, &run);
+    let (signature, fingerprints) = nearby::fingerprinted(oracle, &run).unzip();
     begin_report(oracle, &run, n_truncated);
     let cut = match origin {
         Origin::Search => simplify(oracle, &mut run, signature).err(),
@@ -69,7 +69,9 @@ pub(crate) fn report(
         Err(reason) => (first_output, Table::without_steps(reason)),
     };
     table.notes.extend(cut.map(Note::NotSimplified));
-    table.fingerprint = signature.and_then(|it| it.fingerprint);
+    table
+        .fingerprints
+        .extend(fingerprints.into_iter().flatten());
     if origin == Origin::Search && oracle.runs.n_executions == 1 {
         table.notes.push(Note::FirstExecution);
     }
@@ -230,7 +232,7 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
         line["scenario"] = json!(scenario::describe(oracle, run));
     }
     line["further"] = json!(oracle.further_failures);
-    line["fingerprint"] = json!(table.fingerprint);
+    line["fingerprints"] = json!(table.fingerprints);
     if let Some(harm) = run.harm() {
         line["harm"] = json!(harm.id());
         line["faults"] =

@@ -18,6 +18,8 @@ pub(crate) fn add(oracle: &mut Oracle<'_>, run: &Run) {
         "kind": symptom.id(), "message": symptom.message(&[]), "scenario": scenario::describe(oracle, run),
         "faults": faults::injected_faults_to_json(&mut oracle.runs.places, &run.injected_faults),
     });
-    report["fingerprint"] = json!(nearby::fingerprinted(oracle, run).and_then(|it| it.fingerprint));
+    if let Some((_, fingerprints)) = nearby::fingerprinted(oracle, run) {
+        report["fingerprints"] = json!(Vec::from_iter(fingerprints));
+    }
     oracle.further_failures.push(report);
 }

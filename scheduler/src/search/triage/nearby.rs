@@ -3,13 +3,16 @@
 //! A deviation names a decision by its index in a thread, so each step that logging or an edit adds
 //! moves that thread's later ones. The search moves the indices, and samples on from a prefix.
 
-use crate::random::Random;
+use std::collections::BTreeSet;
+
+use crate::random::{Random, mix};
 use crate::search::base::notes::LimitReached;
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::Run;
 use crate::search::executor::symptom::Symptom;
 use crate::search::explain::probe_budget::ProbeBudget;
 use crate::search::oracles::{Oracle, faults};
+use crate::search::trace::fingerprints::fingerprints;
 use crate::search::trace::signature::{Kind, Signature};
 use crate::search::trace::steps::Rows;
 use crate::shared::{Choice, Seen, Strategy};
@@ -77,17 +80,25 @@ pub(crate) fn find(
 
 /// Returns `true` if the last execution has this failure.
 pub(crate) fn has_signature(oracle: &mut Oracle<'_>, run: &Run, wanted: Signature) -> bool {
+    let has_fingerprints = wanted.of_fingerprints.is_some();
     Kind::of(run) == Some(wanted.kind)
-        && signature_of(oracle, run, wanted.fingerprint.is_some()) == Some(wanted)
+        && identify(oracle, run, has_fingerprints).is_some_and(|(it, _)| it == wanted)
 }
 
-/// Returns the signature of the last execution with its fingerprint, if the request needs that.
-pub(crate) fn fingerprinted(oracle: &mut Oracle<'_>, run: &Run) -> Option<Signature> {
+/// Returns the signature and the fingerprints of the last execution, if the request needs those.
+pub(crate) fn fingerprinted(
+    oracle: &mut Oracle<'_>,
+    run: &Run,
+) -> Option<(Signature, BTreeSet<u32>)> {
     let is_needed = oracle.runs.settings.search.needs_fingerprints();
-    is_needed.then(|| signature_of(oracle, run, true))?
+    is_needed.then(|| identify(oracle, run, true))?
 }
 
-fn signature_of(oracle: &mut Oracle<'_>, run: &Run, has_fingerprint: bool) -> Option<Signature> {
+fn identify(
+    oracle: &mut Oracle<'_>,
+    run: &Run,
+    has_fingerprints: bool,
+) -> Option<(Signature, BTreeSet<u32>)> {
     let kind = Kind::of(run)?;
     let symptom = Symptom::of(
         run.ending,
@@ -95,16 +106,18 @@ fn signature_of(oracle: &mut Oracle<'_>, run: &Run, has_fingerprint: bool) -> Op
         &oracle.runs.settings.test,
     );
     let mut rows = Vec::new();
-    if kind.needs_steps() || (has_fingerprint && kind.is_stall()) {
+    if kind.needs_steps() || (has_fingerprints && kind == Kind::Livelock) {
         let again = oracle.record(&run.schedule)?;
         rows = Rows::of_last_execution(&mut oracle.runs, faults::describe)
             .ending_in(oracle.runs.server.shared(), &again);
     }
-    let signature = Signature::of(&oracle.runs.places, run, &symptom, &rows)?;
-    Some(match has_fingerprint {
-        true => signature.with_fingerprint(&oracle.runs.places, run, &rows),
-        false => signature,
-    })
+    let mut signature = Signature::of(&oracle.runs.places, run, &symptom, &rows)?;
+    let mut all = BTreeSet::new();
+    if has_fingerprints {
+        all = fingerprints(&oracle.runs.places, (kind, run), &symptom, &rows);
+        signature.of_fingerprints = Some(all.iter().fold(0, |hash, it| mix(hash, (*it).into())));
+    }
+    Some((signature, all))
 }
 
 /// Returns `true` for a failure that is due neither to a limit nor to the virtual clock.
