@@ -63,6 +63,13 @@ impl Accepted {
         BTreeMap::from_iter((self.tests.iter()).map(|(name, all)| (name.clone(), of_test(all))))
     }
 
+    /// Returns the tests with an entry that accepts every failure of its kind.
+    pub(super) fn open_ended(&self) -> BTreeSet<String> {
+        let is_open = |it: &Symptom| it.is_failure() && it.fingerprint.is_none();
+        let tests = self.tests.iter().filter(|(_, all)| all.iter().any(is_open));
+        tests.map(|(name, _)| name.clone()).collect()
+    }
+
     /// Accepts the coming results too.
     pub(super) fn accept_new(&mut self) {
         self.accepts_new = true;
@@ -144,8 +151,9 @@ impl Accepted {
                     false => "",
                 };
                 let known = Vec::from_iter(kinds.iter().map(Symptom::to_string)).join("` and `");
+                let verb = if symptom.is_failure() { "" } else { "is " };
                 report.notes.push(format!(
-                    "{name} is accepted as `{known}`, but now it {symptom}{place}"
+                    "{name} is accepted as `{known}`, but now it {verb}{symptom}{place}"
                 ));
             }
         }

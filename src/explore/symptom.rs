@@ -94,14 +94,14 @@ impl Symptom {
     }
 
     /// A failure needs its own entry. A test without a verdict is covered by any entry that needs no
-    /// further faults, since nobody relies on that test passing in such a run.
+    /// further faults and names no single failure, since nobody relies on that test passing in such a run.
     pub(super) fn is_covered_by(self, known: &[Symptom]) -> bool {
         if self.is_failure() {
             return known.contains(&self) || known.contains(&self.of_any_place());
         }
         known
             .iter()
-            .any(|entry| entry.faults.is_subset(self.faults))
+            .any(|entry| entry.fingerprint.is_none() && entry.faults.is_subset(self.faults))
     }
 }
 

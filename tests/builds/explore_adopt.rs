@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #618a9297"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -202,6 +202,10 @@ fn an_accepted_failure_hides_no_other() {
     }
     explore(&["--accept"]).assert_exit(0, "7 accepted");
     explore(&["--seed=2"]).assert_exit(0, "7 accepted");
+
+    // Such an entry excuses no lack of a verdict.
+    std::fs::remove_file(scratch.0.join(REGRESSIONS)).unwrap();
+    explore(&["--executions=1", "asserts"]).assert_exit(4, "1 not explored");
 }
 
 /// Two tests that use one slot disturb each other.
@@ -226,6 +230,11 @@ fn an_accepted_test_or_pair_hides_no_other_pair() {
     explore("--accept").assert_exit(0, "; 2 pairs tried; 4 pairs left");
     explore("--seed=1").assert_exit(0, "2 accepted");
     scratch.write("careless", "");
+    explore("--seed=1").assert_exit(1, "slot_c + slot_d ... FAILED");
+
+    let old = r#"tests = { "sample/lib::slot_c" = ["hangs"], "sample/lib::slot_a + slot_b" = ["fails"] }"#;
+    scratch.write(ACCEPTED, format!("version = 1\n{old}"));
+    std::fs::remove_file(scratch.0.join(REGRESSIONS)).unwrap();
     explore("--seed=1").assert_exit(1, "slot_c + slot_d ... FAILED");
 }
 

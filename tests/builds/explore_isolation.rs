@@ -355,6 +355,34 @@ fn two_tests_that_race_only_at_a_server_fail_as_a_pair() {
 }
 
 #[test]
+fn an_accepted_race_excuses_no_failure_of_the_run_that_selects_its_test() {
+    let server = register("used");
+    let scratch = Scratch::with_warm_target("explore-accepted-and-selected");
+    let source = format!(
+        r#"{CLIENT}
+        #[test] fn counts() {{
+            assert_eq!(swap("{server}", "used"), "used");
+            std::thread::scope(|scope| {{
+                scope.spawn(|| drop(TURN.lock()));
+                TURN.try_lock().map(drop).unwrap();
+            }});
+        }}"#
+    );
+    scratch.package(&source);
+    (scratch.run(&["test", "--explore", "--executions=30", "--accept"]))
+        .assert_exit(0, "accepted (fails)");
+    scratch.commit();
+    scratch.package(&source.replace("counts() {", "counts() { drop(String::new());"));
+    let since = || scratch.run(&["test", "--explore", "--executions=30", "--since=HEAD"]);
+    since().assert_exit(0, "1 accepted");
+    let mut client = std::net::TcpStream::connect(server).unwrap();
+    client.write_all(b"fresh").unwrap();
+    client.shutdown(std::net::Shutdown::Write).unwrap();
+    std::io::read_to_string(client).unwrap();
+    since().assert_exit(4, "in the run that selected it");
+}
+
+#[test]
 fn a_test_that_expects_a_closed_port_never_meets_its_owner() {
     let free = free_address();
     let scratch = Scratch::with_warm_target("explore-closed-port");

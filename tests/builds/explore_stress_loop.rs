@@ -72,6 +72,21 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
 }
 
 #[test]
+fn a_test_with_a_fixed_port_gets_its_loop_after_the_others() {
+    let free = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
+    let tests = format!(
+        r#"#[test] fn listens() {{
+            let _port = std::net::TcpListener::bind("{}").unwrap();
+            beside(|| assert!(!is_plain()))
+        }}
+        #[test] fn other() {{}}"#,
+        free.unwrap()
+    );
+    explore(&package("port", &tests), &["--", "--test-threads=2"])
+        .assert_exit(1, "test listens ... FAILED");
+}
+
+#[test]
 fn a_short_test_that_reads_the_date_gets_several_runs() {
     let tests = "#[test] fn stamps() { std::time::SystemTime::now(); }
     #[test] fn naps() { thread::sleep(Duration::from_millis(600)); stamps() }

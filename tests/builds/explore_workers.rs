@@ -172,6 +172,36 @@ fn a_race_between_tasks_is_found_and_named() {
 }
 
 #[test]
+fn an_accepted_hang_of_one_task_hides_none_of_another() {
+    let package = Scratch::lasting("explore-accepted-task").with_fixture("search");
+    let manifest = (package.read("Cargo.toml")).replace("\"search\"", "\"accepted\"");
+    package.write("Cargo.toml", manifest).write(
+        "src/lib.rs",
+        r#"async fn wait_if(file: &str) {
+            if std::path::Path::new(file).exists() { tokio::sync::Notify::new().notified().await }
+        }
+        async fn other() {
+            if std::path::Path::new("new").exists() { tokio::sync::Notify::new().notified().await }
+        }
+        #[tokio::test] async fn set() {
+            let mut tasks = tokio::task::JoinSet::new();
+            tasks.spawn(wait_if("Cargo.toml"));
+            tasks.spawn(other());
+            tasks.join_all().await;
+        }"#,
+    );
+    let variables = [("CARGO_TARGET_DIR", &*scratch("target"))];
+    let explore = |flag| interlock_with(&package.0, &variables, &["test", "--explore", flag]);
+    for file in ["new", "interlock-accepted.toml"] {
+        let _ = std::fs::remove_file(package.0.join(file));
+    }
+    explore("--accept").assert_exit(0, "1 accepted");
+    explore("--seed=1").assert_exit(0, "1 accepted");
+    package.write("new", "");
+    explore("--seed=1").assert_exit(1, "hangs in another place");
+}
+
+#[test]
 fn a_test_that_may_rely_on_one_thread_passes_and_says_what_was_not_varied() {
     for (name, not_varied) in [
         ("in_the_products_runtime", json!(["local-tasks"])),

@@ -47,8 +47,8 @@ pub struct ExploreOptions {
     /// The failures after which a search goes on, by the full name of their test: the fingerprint of each, and the
     /// faults that it needs.
     pub accepted: BTreeMap<String, Vec<(u32, FaultKinds)>>,
-    /// `true` if a search goes on after any failure, and reports them all.
-    pub accepts_all: bool,
+    /// The full names of the tests whose search goes on after any failure, and reports them all.
+    pub accepts_all: BTreeSet<String>,
     /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
     pub follows: Option<(String, String)>,
     /// The dry runs that `--since` has made, which the search for pairs reuses.
@@ -211,13 +211,26 @@ impl ExploreOptions {
             let reason = "the scheduler did not look for faults".to_owned();
             result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
         }
-        if result.has_passed() && self.reach.failed.contains(&result.run.id) {
+        if self.reach.failed.contains(&result.run.id)
+            && (result.has_passed() || self.has_only_later_accepted_failures(&result))
+        {
             result.outcome = TestOutcome::NotExplored(Unexplored::NotRepeatable);
             let text = "it failed or got stuck in the run that selected it, which may have changed something outside, as at a server";
             result.run.notes.push(Note::about("first-run", text));
         }
         result.run.notes.extend(advice(&result));
         result
+    }
+
+    /// Returns `true` if a test's first execution has passed, and the others have no new failure.
+    fn has_only_later_accepted_failures(&self, result: &TestResult) -> bool {
+        let run = &result.run;
+        let accepted = self.accepted.get(&run.name).map_or(&[][..], Vec::as_slice);
+        let is_accepted = |it: &u32| accepted.iter().any(|(known, _)| known == it);
+        (run.exploration.dry_run.as_ref()).is_some_and(|first| first.passed)
+            && (run.failure.as_ref()).is_some_and(|failure| {
+                !failure.fingerprints.is_empty() && failure.fingerprints.iter().all(is_accepted)
+            })
     }
 
     fn needs_plain_runs(&self, result: &TestResult) -> bool {
@@ -258,8 +271,9 @@ impl ExploreOptions {
             first: self.first.get(test).cloned().unwrap_or_default(),
             faults: ids(self.faults),
             accepted: Vec::from_iter(accepted.map(|(it, faults)| (*it, ids(*faults)))),
-            accepts_all: self.accepts_all,
-            lists_uses: self.lists_uses,
+            accepts_all: self.accepts_all.contains(&model.name),
+            // Its line says whether the first execution passes this time.
+            lists_uses: self.lists_uses || self.reach.failed.contains(test),
             all_failures: self.all_failures,
             follows: self.follows.clone(),
             tolerates_faults: self.tolerating.contains(test),

@@ -40,6 +40,8 @@ struct Panic {
     place: Place,
     /// `true` if it unwraps the error of a call that the kernel seems to lack.
     is_at_refusal: bool,
+    /// `true` if it unwraps the error of a poisoned lock.
+    is_at_poison: bool,
 }
 
 enum Kind {
@@ -172,7 +174,7 @@ impl Symptom {
             _ => None,
         };
         let all = last.into_iter().chain(&self.earlier_panics);
-        all.filter(|panic| !panic.message.contains(POISONED))
+        all.filter(|panic| !panic.is_at_poison)
             .map(|panic| (panic.message.as_str(), &panic.place))
     }
 
@@ -277,6 +279,7 @@ fn parse_panic(report: &str) -> Option<Panic> {
         message: text.join("\n").trim_end().to_owned(),
         place: (file.to_owned(), line.parse().ok()?),
         is_at_refusal: text.first().is_some_and(|line| line.contains(REFUSED_CALL)),
+        is_at_poison: text.first().is_some_and(|line| line.contains(POISONED)),
     })
 }
 

@@ -60,7 +60,7 @@ pub(super) fn in_cycle(rows: &[Row]) -> Vec<&Row> {
 }
 
 /// Returns the test's wait, and the waits and loops to which that leads through joins and locks. If it names nobody, as
-/// the end of a scope does, it may be for any thread.
+/// the end of a scope or of a `JoinSet` does, it may be for anybody.
 fn last_steps(test: Actor, rows: &[Row]) -> Vec<&Row> {
     let last = Vec::from_iter(rows.iter().filter(|row| row.kind.is_final()));
     let awaited = |row: &Row| {
@@ -79,14 +79,12 @@ fn last_steps(test: Actor, rows: &[Row]) -> Vec<&Row> {
         }
     }
 
-    // A thread that ticks beside a wait for a message is most often a bystander.
+    // An actor that ticks beside a wait for a message is most often a bystander.
     let awaits_object = (last.iter()).any(|it| it.actor == test && it.call.object_kind.is_some());
     let mut steps = Vec::new();
     for &row in &last {
         let is_looping = row.kind == StepKind::Unfinished || row.is_timed;
-        let may_be_awaited = chain.len() == 1
-            && matches!(row.actor, Actor::Thread(_))
-            && !(is_looping && awaits_object);
+        let may_be_awaited = chain.len() == 1 && !(is_looping && awaits_object);
         let is_end = (chain.contains(&row.actor) || may_be_awaited) && awaited(row).is_empty();
         if row.actor != test && !is_end {
             continue;
@@ -112,21 +110,37 @@ fn loop_of(actor: Actor, rows: &[Row]) -> Vec<&Row> {
     own[..period.unwrap_or(0)].to_vec()
 }
 
-/// Returns the statement at a line without its comments.
+/// Returns the statement at a line without its comments, after its function's name and the number of its twins before it
+/// there.
 fn bare_statement(source: &str, line: usize) -> Option<String> {
     let is_code = |text: &&str| !text.trim_start().starts_with("//");
     let line = source.lines().take(line).filter(is_code).count();
     let code = source.lines().filter(is_code);
-    let code = code.map(|text| text.split(" //").next().unwrap_or(text));
-    statement(&Vec::from_iter(code).join("\n"), line)
+    let code = Vec::from_iter(code.map(|text| text.split(" //").next().unwrap_or(text).trim()));
+    let source = code.join("\n");
+    let own = statement(&source, line)?;
+
+    let mut earlier = code[..line].iter().enumerate().rev();
+    let function = earlier.find_map(|(at, text)| Some((at, function_name(text)?)));
+    let (start, name) = function.unwrap_or_default();
+    let is_twin = |at: &usize| {
+        code[*at] == code[line - 1] && statement(&source, at + 1).is_some_and(|it| it == own)
+    };
+    let n_twins = (start..line - 1).filter(is_twin).count();
+    Some(format!("{name} {n_twins} {own}"))
 }
 
-/// Returns the parts of a message that no value changes: its first words, and the names of types and variants.
-fn gist(message: String) -> String {
+fn function_name(line: &str) -> Option<&str> {
+    let mut words = line.split([' ', '(', '<']).skip_while(|word| *word != "fn");
+    words.nth(1).filter(|_| line.contains("fn "))
+}
+
+/// Returns the parts of a test's printed error that no value changes: its first words, and the names of types and variants.
+fn gist(printed: String) -> String {
     let is_plain = |char: char| char.is_alphabetic() || char == ' ';
-    let text = message.trim_start_matches('"');
+    let text = printed.trim_start_matches('"');
     let start = text.split(|char| !is_plain(char)).next();
-    let unquoted = message.split('"').step_by(2);
+    let unquoted = printed.split('"').step_by(2);
     let names = unquoted.flat_map(|part| part.split(|char: char| !char.is_alphanumeric()));
     let names = names.filter(|word| word.starts_with(char::is_uppercase));
     start.into_iter().chain(names).collect()
@@ -138,8 +152,20 @@ mod tests {
 
     #[test]
     fn a_comment_is_no_part_of_a_statement() {
-        let source = "// Why.\nqueue // FIXME\n  // Flaky.\n  .pop();";
-        assert_eq!(bare_statement(source, 4).as_deref(), Some("queue.pop();"));
+        let source = "// Why.\nqueue // Slow.\n  // Flaky.\n  .pop();";
+        assert_eq!(
+            bare_statement(source, 4).as_deref(),
+            Some(" 0 queue.pop();")
+        );
+    }
+
+    #[test]
+    fn statements_of_one_text_differ_by_their_function_and_their_order() {
+        let source = "fn one() {\n  wait();\n  wait();\n}\npub fn other<T>() {\n  wait();\n}";
+        assert_eq!(
+            [2, 3, 6].map(|line| bare_statement(source, line).unwrap()),
+            ["one 0 wait();", "one 1 wait();", "other 0 wait();"]
+        );
     }
 
     #[test]
