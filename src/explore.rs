@@ -175,10 +175,8 @@ fn search(
         lists_uses: n_pairs != Some(0),
         reach: reach.clone(),
         accepted: accepted.fingerprints(),
-        accepts_all: match request.explore.accept {
-            true => selection.tests.iter().map(|it| it.name.clone()).collect(),
-            false => accepted.open_ended(),
-        },
+        accepted_kinds: accepted.kinds(),
+        accepts_all: request.explore.accept,
         ..search_options(request, built, selection, regressions, &mut notes)?
     };
     let mut report = new_report(request, built, selection, notes);

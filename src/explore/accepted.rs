@@ -63,11 +63,13 @@ impl Accepted {
         BTreeMap::from_iter((self.tests.iter()).map(|(name, all)| (name.clone(), of_test(all))))
     }
 
-    /// Returns the tests with an entry that accepts every failure of its kind.
-    pub(super) fn open_ended(&self) -> BTreeSet<String> {
-        let is_open = |it: &Symptom| it.is_failure() && it.fingerprint.is_none();
-        let tests = self.tests.iter().filter(|(_, all)| all.iter().any(is_open));
-        tests.map(|(name, _)| name.clone()).collect()
+    /// Returns the same for the entries without a fingerprint.
+    pub(super) fn kinds(&self) -> BTreeMap<String, Vec<(&'static str, FaultKinds)>> {
+        let of_test = |entries: &[Symptom]| {
+            let of_entry = |it: Symptom| it.open_kinds().iter().map(move |id| (*id, it.faults));
+            Vec::from_iter(entries.iter().copied().flat_map(of_entry))
+        };
+        BTreeMap::from_iter((self.tests.iter()).map(|(name, all)| (name.clone(), of_test(all))))
     }
 
     /// Accepts the coming results too.

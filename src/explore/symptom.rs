@@ -38,29 +38,31 @@ enum SymptomKind {
 impl Symptom {
     /// Returns the symptoms of a result, in a run with the `enabled` kinds of fault. A pass has none.
     pub(super) fn of(result: &TestResult, enabled: FaultKinds) -> Vec<Symptom> {
-        let kind = match result.outcome {
-            TestOutcome::Passed
-            | TestOutcome::NotConcurrent
-            | TestOutcome::Ignored
-            | TestOutcome::NotExplored(Unexplored::Interrupted) => return Vec::new(),
-            TestOutcome::NotExplored(_) => SymptomKind::NotExplored,
-            TestOutcome::Unsupported { .. } => SymptomKind::NotSupported,
-            TestOutcome::Failed => {
-                let failure = result.run.failure.clone().unwrap_or_default();
-                // Either test of a pair may be the victim, at any of its statements.
-                let is_pair = !result.shared.is_empty();
-                return Symptom::of_failure(&failure, !is_pair && !failure.has_too_many_forms());
+        let failure = result.run.failure.clone().unwrap_or_default();
+        // Either test of a pair may be the victim, at any of its statements.
+        let is_pair = !result.shared.is_empty();
+        let mut symptoms = Symptom::of_failure(&failure, !is_pair && !failure.has_too_many_forms());
+        let kind = match (&result.outcome, failure.has_passed_otherwise) {
+            (TestOutcome::Failed, None | Some(true)) => return symptoms,
+            (TestOutcome::NotExplored(Unexplored::Interrupted), _) => return Vec::new(),
+            (TestOutcome::NotExplored(_) | TestOutcome::Failed, _) => SymptomKind::NotExplored,
+            (TestOutcome::Unsupported { .. }, _) => SymptomKind::NotSupported,
+            (TestOutcome::Passed | TestOutcome::NotConcurrent | TestOutcome::Ignored, _) => {
+                return Vec::new();
             }
         };
+        // Only a failure after which the search has gone on stands beside the lack of a verdict.
+        symptoms.retain(|_| failure.has_passed_otherwise.is_some());
         let faults = match result.has_ended_before_faults() {
-            true => result.failing_faults(),
+            true => FaultKinds::default(),
             false => enabled,
         };
-        vec![Symptom {
+        symptoms.push(Symptom {
             faults,
             kind,
             fingerprint: None,
-        }]
+        });
+        symptoms
     }
 
     fn of_failure(failure: &Failure, has_fingerprints: bool) -> Vec<Symptom> {
@@ -83,6 +85,17 @@ impl Symptom {
         Symptom {
             fingerprint: None,
             ..self
+        }
+    }
+
+    /// Returns the protocol's ids of the failures that the entry accepts wherever they are.
+    pub(super) fn open_kinds(self) -> &'static [&'static str] {
+        match self.kind {
+            _ if self.fingerprint.is_some() => &[],
+            SymptomKind::Fails => &["panic", "error", "exit", "other"],
+            SymptomKind::Hangs => &["deadlock", "livelock"],
+            SymptomKind::Crashes => &["signal"],
+            SymptomKind::NotExplored | SymptomKind::NotSupported => &[],
         }
     }
 

@@ -204,8 +204,9 @@ fn an_accepted_failure_hides_no_other() {
     explore(&["--seed=2"]).assert_exit(0, "7 accepted");
 
     // Such an entry excuses no lack of a verdict.
-    std::fs::remove_file(scratch.0.join(REGRESSIONS)).unwrap();
     explore(&["--executions=1", "asserts"]).assert_exit(4, "1 not explored");
+    explore(&["--executions=1", "asserts", "--accept"]).assert_exit(0, "1 accepted");
+    explore(&["--executions=1", "asserts"]).assert_exit(0, "1 accepted");
 }
 
 /// Two tests that use one slot disturb each other.

@@ -87,6 +87,29 @@ fn a_test_with_a_fixed_port_gets_its_loop_after_the_others() {
 }
 
 #[test]
+fn the_loop_tells_an_accepted_failure_from_a_new_one() {
+    let tests = r#"#[test] fn locks() {
+        let lock = std::sync::Mutex::new(());
+        let is_free = thread::scope(|scope| { scope.spawn(|| drop(lock.lock())); lock.try_lock().is_ok() });
+        let has = |file| std::path::Path::new(file).exists();
+        assert!(!(is_plain() && has("new")), "torn");
+        assert!(is_free && !is_plain());
+    }"#;
+    let package = package("accepted", tests);
+    explore(&package, &["--accept"]).assert_exit(0, "1 accepted");
+    assert_eq!(
+        package
+            .read("interlock-accepted.toml")
+            .matches("fails #")
+            .count(),
+        1
+    );
+    explore(&package, &["--seed=1"]).assert_exit(0, "1 accepted");
+    package.write("new", "");
+    explore(&package, &[]).assert_exit(1, "torn");
+}
+
+#[test]
 fn a_short_test_that_reads_the_date_gets_several_runs() {
     let tests = "#[test] fn stamps() { std::time::SystemTime::now(); }
     #[test] fn naps() { thread::sleep(Duration::from_millis(600)); stamps() }

@@ -44,6 +44,8 @@ pub(crate) struct ExploreRequest {
     pub(crate) all_failures: bool,
     /// The failures after which the search goes on: each fingerprint, with the ids of the faults that it needs.
     pub(crate) accepted: Vec<(u32, Vec<String>)>,
+    /// The same for the ids of whole kinds of failure.
+    pub(crate) accepted_kinds: Vec<(String, Vec<String>)>,
     /// `true` if it goes on after any failure, and reports them all.
     pub(crate) accepts_all: bool,
     /// `true` if the first execution lists the statics, variables and files that it uses.
@@ -70,9 +72,12 @@ impl Display for ExploreRequest {
         let tokens = self.first.iter().map(|token| token.trim().escape_default());
         write_field(f, "first", tokens)?;
         write_field(f, "all_failures", [self.all_failures])?;
-        let accepted = (self.accepted.iter())
-            .map(|(fingerprint, faults)| format!("{fingerprint} {}", faults.join(" ")));
-        write_field(f, "accepted", accepted)?;
+        write_field(f, "accepted", self.accepted.iter().map(with_faults))?;
+        write_field(
+            f,
+            "accepted_kinds",
+            self.accepted_kinds.iter().map(with_faults),
+        )?;
         write_field(f, "accepts_all", [self.accepts_all])?;
         write_field(f, "lists_uses", [self.lists_uses])?;
         write_field(f, "only_surveys", [self.is_dry_run])?;
@@ -117,11 +122,8 @@ impl ExploreRequest {
             "faults" => self.faults.push(value.to_owned()),
             "tolerates_faults" => self.tolerates_faults = value.parse().ok()?,
             "all_failures" => self.all_failures = value.parse().ok()?,
-            "accepted" => {
-                let mut words = value.split_whitespace();
-                let fingerprint = words.next()?.parse().ok()?;
-                (self.accepted).push((fingerprint, words.map(str::to_owned).collect()));
-            }
+            "accepted" => self.accepted.push(read_with_faults(value)?),
+            "accepted_kinds" => self.accepted_kinds.push(read_with_faults(value)?),
             "accepts_all" => self.accepts_all = value.parse().ok()?,
             "lists_uses" => self.lists_uses = value.parse().ok()?,
             "only_surveys" => self.is_dry_run = value.parse().ok()?,
@@ -134,6 +136,18 @@ impl ExploreRequest {
         }
         Some(())
     }
+}
+
+fn with_faults((failure, faults): &(impl Display, Vec<String>)) -> String {
+    format!("{failure} {}", faults.join(" "))
+}
+
+fn read_with_faults<T: FromStr>(value: &str) -> Option<(T, Vec<String>)> {
+    let mut words = value.split_whitespace();
+    Some((
+        words.next()?.parse().ok()?,
+        words.map(str::to_owned).collect(),
+    ))
 }
 
 fn write_field(
@@ -166,6 +180,7 @@ mod tests {
             lists_uses: true,
             all_failures: true,
             accepted: vec![(7, Vec::new()), (8, vec!["io".to_owned(); 2])],
+            accepted_kinds: vec![("panic".to_owned(), Vec::new())],
             accepts_all: true,
             is_dry_run: true,
             changes: Some("a file".to_owned()),

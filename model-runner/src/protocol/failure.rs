@@ -58,6 +58,10 @@ pub struct Failure {
     pub further: Vec<FurtherFailure>,
     /// A hash of each failing statement, if the search was told of accepted failures.
     pub fingerprints: Vec<u32>,
+    /// The places of its panics, each as `FILE:LINE:`.
+    pub panic_lines: Vec<String>,
+    /// Whether the rest of the search has passed, if that has gone on after each failure.
+    pub has_passed_otherwise: Option<bool>,
     /// The test's output, and the account of a hang.
     #[serde(flatten)]
     pub diagnosis: Diagnosis,

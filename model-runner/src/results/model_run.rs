@@ -59,6 +59,11 @@ pub struct ModelRun {
 }
 
 impl ModelRun {
+    /// Returns the failure, if the search has gone on after it and has found no new one.
+    pub(crate) fn accepted_failure(&self) -> Option<&Failure> {
+        (self.failure.as_ref()).filter(|failure| failure.has_passed_otherwise.is_some())
+    }
+
     /// Creates a run that has not started yet.
     pub(crate) fn of(model: &FoundModel, twin: Option<&Twin>, shard: Shard) -> ModelRun {
         ModelRun {

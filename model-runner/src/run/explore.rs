@@ -47,8 +47,10 @@ pub struct ExploreOptions {
     /// The failures after which a search goes on, by the full name of their test: the fingerprint of each, and the
     /// faults that it needs.
     pub accepted: BTreeMap<String, Vec<(u32, FaultKinds)>>,
-    /// The full names of the tests whose search goes on after any failure, and reports them all.
-    pub accepts_all: BTreeSet<String>,
+    /// The same for whole kinds of failure, by their ids in the protocol.
+    pub accepted_kinds: BTreeMap<String, Vec<(&'static str, FaultKinds)>>,
+    /// `true` if a search goes on after any failure.
+    pub accepts_all: bool,
     /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
     pub follows: Option<(String, String)>,
     /// The dry runs that `--since` has made, which the search for pairs reuses.
@@ -212,7 +214,7 @@ impl ExploreOptions {
             result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
         }
         if self.reach.failed.contains(&result.run.id)
-            && (result.has_passed() || self.has_only_later_accepted_failures(&result))
+            && (result.has_passed() || has_only_later_accepted_failures(&result.run))
         {
             result.outcome = TestOutcome::NotExplored(Unexplored::NotRepeatable);
             let text = "it failed or got stuck in the run that selected it, which may have changed something outside, as at a server";
@@ -220,17 +222,6 @@ impl ExploreOptions {
         }
         result.run.notes.extend(advice(&result));
         result
-    }
-
-    /// Returns `true` if a test's first execution has passed, and the others have no new failure.
-    fn has_only_later_accepted_failures(&self, result: &TestResult) -> bool {
-        let run = &result.run;
-        let accepted = self.accepted.get(&run.name).map_or(&[][..], Vec::as_slice);
-        let is_accepted = |it: &u32| accepted.iter().any(|(known, _)| known == it);
-        (run.exploration.dry_run.as_ref()).is_some_and(|first| first.passed)
-            && (run.failure.as_ref()).is_some_and(|failure| {
-                !failure.fingerprints.is_empty() && failure.fingerprints.iter().all(is_accepted)
-            })
     }
 
     fn needs_plain_runs(&self, result: &TestResult) -> bool {
@@ -260,6 +251,7 @@ impl ExploreOptions {
         let test = &model.id;
         let ids = |faults: FaultKinds| faults.ids().into_iter().map(str::to_owned).collect();
         let accepted = self.accepted.get(&model.name).into_iter().flatten();
+        let kinds = self.accepted_kinds.get(&model.name).into_iter().flatten();
         let limits = self.limits_of(test);
         ExploreRequest {
             seed: self.seed,
@@ -271,7 +263,10 @@ impl ExploreOptions {
             first: self.first.get(test).cloned().unwrap_or_default(),
             faults: ids(self.faults),
             accepted: Vec::from_iter(accepted.map(|(it, faults)| (*it, ids(*faults)))),
-            accepts_all: self.accepts_all.contains(&model.name),
+            accepted_kinds: Vec::from_iter(
+                kinds.map(|(it, faults)| ((*it).to_owned(), ids(*faults))),
+            ),
+            accepts_all: self.accepts_all,
             // Its line says whether the first execution passes this time.
             lists_uses: self.lists_uses || self.reach.failed.contains(test),
             all_failures: self.all_failures,
@@ -280,6 +275,12 @@ impl ExploreOptions {
             ..ExploreRequest::default()
         }
     }
+}
+
+/// Returns `true` if a test's first execution has passed, and the others have no new failure.
+fn has_only_later_accepted_failures(run: &ModelRun) -> bool {
+    (run.exploration.dry_run.as_ref()).is_some_and(|first| first.passed)
+        && run.accepted_failure().is_some()
 }
 
 /// Returns the note that says how a result came about, or which option would change it.

@@ -161,6 +161,9 @@ fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) ->
     }
     if recurrence(at, job, run, options) == Recurrence::Recurs {
         check_control(at, job, run, options);
+        if job.loops && loops_alone(run) {
+            follow_search(job.model, run, options);
+        }
         return true;
     }
     if !is_interrupted() {

@@ -15,6 +15,7 @@ use crate::protocol::explore_request::FALLBACK_VARIABLE;
 use crate::protocol::explore_result::WORK_MAX;
 use crate::protocol::failure::{Diagnosis, Failure, FailureKind};
 use crate::protocol::note::{Note, NoteKind};
+use crate::protocol::scenario::FurtherFailure;
 use crate::protocol::step::StepKind;
 use crate::protocol::subject::Subject;
 use crate::protocol::verdict::Verdict;
@@ -46,12 +47,14 @@ const TIMEOUT_ERRORS: [&str; 2] = [": Elapsed(())", ": Timeout"];
 pub(super) const SPINNING_TIME: Duration = Duration::from_secs(5);
 
 /// The extent of a loop, and what fails it.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct Loop {
     n_runs: u64,
     time: Duration,
     /// `true` if any panic is a failure, as for a program that has caught none in its search.
     counts_any_panic: bool,
+    /// The accepted failures, after which the loop goes on.
+    accepted: Option<Failure>,
 }
 
 impl Loop {
@@ -61,13 +64,15 @@ impl Loop {
             n_runs: search.n_plain_runs,
             time: TIME_MIN.max(Duration::from_millis(run.exploration.cpu_ms / TIME_DIVISOR)),
             counts_any_panic: run.subject == Subject::Program && !search.bears_panics,
+            accepted: run.accepted_failure().cloned(),
         }
     }
 }
 
 /// Runs the loop that a search has asked for, unless that has failed.
 pub(super) fn follow_search(test: &FoundModel, run: &mut ModelRun, options: &RunOptions) {
-    let is_open = matches!(run.verdict, Verdict::Sampled(_) | Verdict::CutOff { .. });
+    let is_open = matches!(run.verdict, Verdict::Sampled(_) | Verdict::CutOff { .. })
+        || run.accepted_failure().is_some();
     if is_open && run.exploration.unsupported.is_none() && !test.binary.lacks_runner {
         run.exploration.stress_loop =
             repeat(test, Loop::after(run), options, &mut run.exploration.cpu_ms);
@@ -169,7 +174,7 @@ pub(super) fn settle(
     };
     let searched = search_again(job, options);
     result.cpu_ms += searched.cpu_ms;
-    if searched.outcome == TestOutcome::Failed {
+    if searched.outcome == TestOutcome::Failed && searched.run.accepted_failure().is_none() {
         *result = TestResult {
             cpu_ms: result.cpu_ms,
             ..searched
@@ -218,7 +223,7 @@ pub(super) fn settle(
         }
         Some(failure) => {
             (result.outcome, result.run.verdict) = (TestOutcome::Failed, Verdict::Failed);
-            result.run.failure = Some(*failure);
+            result.run.failure = Some(before(*failure, result.run.accepted_failure()));
             result.run.notes.clear();
             format!(
                 "the {noun} failed in run {} without the scheduler, and alone in run {}{build}. There is no replay, because the \
@@ -339,7 +344,7 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         done.n_runs += 1;
         done.duration = ended.elapsed;
         done.has_ended = matches!(ended.ending, Termination::Ended(_));
-        done.failure = symptom(&ended, extent).map(|(kind, message)| {
+        done.failure = symptom(&ended, &extent).map(|(kind, message)| {
             Box::new(Failure {
                 kind,
                 message,
@@ -351,12 +356,43 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
                 ..Failure::default()
             })
         });
+        (done.failure)
+            .take_if(|it| (extent.accepted.as_ref()).is_some_and(|all| is_among(it, all)));
     }
     done
 }
 
+/// Returns `true` if a plain run has failed as one of the `accepted` executions did. Only a panic says where.
+fn is_among(plain: &Failure, accepted: &Failure) -> bool {
+    use FailureKind::{Deadlock, Error, Exit, Hang, Livelock, Panic};
+    let (_, place) = (plain.diagnosis.output.split_once(PANIC_START)).unwrap_or_default();
+    let further = accepted.further.iter().map(|it| (it.kind, &it.panic_lines));
+    let mut all = further.chain([(accepted.kind, &accepted.panic_lines)]);
+    all.any(|(kind, lines)| match (plain.kind, kind) {
+        (Panic, _) => lines.iter().any(|line| place.starts_with(line)),
+        (Deadlock, Livelock | Hang) | (Exit, Error) => true,
+        (own, other) => own == other,
+    })
+}
+
+/// Returns the failure of a plain run, with the accepted ones as its further failures.
+fn before(mut plain: Failure, accepted: Option<&Failure>) -> Failure {
+    if let Some(accepted) = accepted.cloned() {
+        plain.further.push(FurtherFailure {
+            kind: accepted.kind,
+            message: accepted.message,
+            scenario: accepted.scenario,
+            faults: accepted.faults,
+            fingerprints: accepted.fingerprints,
+            panic_lines: accepted.panic_lines,
+        });
+        plain.further.extend(accepted.further);
+    }
+    plain
+}
+
 /// Returns the way in which a run has failed, if it has. A limit on time or memory fails nothing.
-fn symptom(ended: &Ended, extent: Loop) -> Option<(FailureKind, String)> {
+fn symptom(ended: &Ended, extent: &Loop) -> Option<(FailureKind, String)> {
     let panic = ended
         .first_panic()
         .map(|message| (FailureKind::Panic, message));

@@ -178,6 +178,11 @@ impl Symptom {
             .map(|panic| (panic.message.as_str(), &panic.place))
     }
 
+    /// Returns the places of those, as `std` prints them before the column.
+    pub(crate) fn panic_lines(&self) -> Vec<String> {
+        Vec::from_iter((self.own_panics()).map(|(_, (file, line))| format!("{file}:{line}:")))
+    }
+
     /// Describes the failure. `stuck` has the names of the tasks that never end.
     pub(crate) fn message(&self, stuck: &[String]) -> String {
         let subject = self.subject;

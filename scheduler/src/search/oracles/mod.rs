@@ -34,6 +34,8 @@ pub(crate) struct Oracle<'a> {
     pub(crate) further_failures: Vec<Value>,
     /// `true` if the search for those was cut short.
     pub(crate) may_have_further_failures: bool,
+    /// Whether the rest of the search has passed, if it has gone on after each failure.
+    pub(crate) has_passed_otherwise: Option<bool>,
 }
 
 impl<'a> Oracle<'a> {
@@ -49,6 +51,7 @@ impl<'a> Oracle<'a> {
             scenarios: Knowledge::default(),
             further_failures: Vec::new(),
             may_have_further_failures: false,
+            has_passed_otherwise: None,
         }
     }
 

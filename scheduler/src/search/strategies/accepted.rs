@@ -1,6 +1,6 @@
 //! The search past the failures that a team has accepted, which would otherwise hide every other bug of their test.
 //!
-//! Such a failure is put aside, and is reported only if the search ends without a new one.
+//! Such a failure is put aside, and is reported only if the rest of the search has passed.
 
 use std::collections::BTreeSet;
 
@@ -8,6 +8,7 @@ use super::{Halt, Search};
 use crate::explore_request::FURTHER_FAILURES_MAX;
 use crate::search::executor::budget::Stage;
 use crate::search::executor::run::Run;
+use crate::search::executor::symptom::Symptom;
 use crate::search::triage::{failure, further, nearby};
 use crate::shared::Seen;
 
@@ -29,6 +30,8 @@ impl Search<'_> {
         if !request.needs_fingerprints() || run.scenario_run.is_some() {
             return false;
         }
+        let output = self.oracle.runs.server.output();
+        let kind = Symptom::of_run(run, &output, &self.settings.test).id();
         let Some((_, fingerprints)) = nearby::fingerprinted(&mut self.oracle, run) else {
             return false;
         };
@@ -43,9 +46,11 @@ impl Search<'_> {
         if fingerprints.iter().all(is_known) {
             return true;
         }
-        let is_accepted = fingerprints.iter().all(|it| request.accepts(*it, &faults));
-        if !is_accepted || (request.accepts_all && self.put_aside.len() == FURTHER_FAILURES_MAX) {
-            return false;
+        let is_listed = fingerprints.iter().all(|it| request.lists(*it, &faults));
+        let is_accepted = is_listed || request.accepts_kind(kind, &faults);
+        let is_full = self.put_aside.len() == FURTHER_FAILURES_MAX;
+        if is_full || !(is_accepted || request.accepts_all) {
+            return is_accepted;
         }
         self.put_aside.push(PutAside {
             run: run.clone(),
@@ -67,24 +72,28 @@ impl Search<'_> {
         self.sample(failed, N_SAMPLES)
     }
 
-    /// Returns the end of a search that may have put failures aside. With `--accept`, it reports them all.
+    /// Returns the end of a search that may have put failures aside. `--accept` must learn of them however it has ended.
     pub(super) fn with_accepted(&mut self, result: Result<(), Halt>) -> Result<(), Halt> {
-        let accepts_all = self.settings.search.accepts_all;
-        let mut failures = std::mem::take(&mut self.put_aside).into_iter();
-        let failed = match result {
-            Err(Halt::Failed(run)) if accepts_all && failures.len() > 0 => *run,
-            Err(Halt::Failed(_)) => return result,
-            _ => match failures.next() {
-                Some(first) => {
-                    self.is_regression = first.is_regression;
-                    self.oracle.may_have_further_failures = matches!(result, Err(Halt::OutOfTime));
-                    first.run
-                }
-                None => return result,
-            },
+        let has_passed = matches!(
+            result,
+            Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_) | Halt::OnlyChildrenRace)
+        );
+        let is_told = has_passed || self.settings.search.accepts_all;
+        let mut failures = std::mem::take(&mut self.put_aside);
+        if failures.is_empty() || !is_told {
+            return result;
+        }
+        let failed = if let Err(Halt::Failed(run)) = result {
+            *run
+        } else {
+            let first = failures.remove(0);
+            self.is_regression = first.is_regression;
+            self.oracle.has_passed_otherwise = Some(has_passed);
+            self.oracle.may_have_further_failures = matches!(result, Err(Halt::OutOfTime));
+            first.run
         };
         failure::begin_report(&mut self.oracle, &failed, self.totals.n_truncated);
-        for other in failures.filter(|_| accepts_all) {
+        for other in failures {
             further::add(&mut self.oracle, &other.run);
         }
         // The report reads the output of the last execution.
