@@ -80,7 +80,7 @@ pub mod internal {
     pub use crate::process::temporary_copy::{TEMPORARY_COPY_MARKER, take_stopped_build};
     pub use crate::protocol::abridge::StepRow;
     pub use crate::protocol::exploration::Exploration;
-    pub use crate::protocol::failure::{Diagnosis, Failure, FailureKind, RelatedLint};
+    pub use crate::protocol::failure::{Diagnosis, Failure, FailureKind, RelatedLint, UNSCHEDULED};
     pub use crate::protocol::faults::{
         Fault, FaultCount, FaultKind, FaultKinds, FaultNote, FaultSearch, has_faults,
     };

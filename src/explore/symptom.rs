@@ -3,16 +3,13 @@
 use std::fmt;
 
 use interlock_model_runner::internal::{
-    Failure, FailureKind, FaultKinds, TestOutcome, TestResult, Unexplored,
+    Failure, FailureKind, FaultKinds, TestOutcome, TestResult, UNSCHEDULED, Unexplored,
 };
 use serde::Deserialize;
 
 /// The separators in an entry such as `hangs #0badf00d with io`.
 const NUMBER: &str = " #";
 const WITH: &str = " with ";
-
-/// The fingerprint of a failure that has no schedule, such as one of the stress loop.
-const UNSCHEDULED: u32 = 0;
 
 /// The way in which a test does not pass. It has no place or message, because those change with
 /// every edit and with the schedule.
@@ -44,6 +41,14 @@ impl Symptom {
         let mut symptoms = Symptom::of_failure(&failure, !is_pair && !failure.has_too_many_forms());
         let kind = match (&result.outcome, failure.has_passed_otherwise) {
             (TestOutcome::Failed, None | Some(true)) => return symptoms,
+            // Whether plain runs share that failure is a matter of luck.
+            (
+                TestOutcome::NotExplored(
+                    Unexplored::FailsOnlyWhenScheduled
+                    | Unexplored::FailsOnlyWhenInstrumented { .. },
+                ),
+                Some(true),
+            ) => return symptoms,
             (TestOutcome::NotExplored(Unexplored::Interrupted), _) => return Vec::new(),
             (TestOutcome::NotExplored(_) | TestOutcome::Failed, _) => SymptomKind::NotExplored,
             (TestOutcome::Unsupported { .. }, _) => SymptomKind::NotSupported,

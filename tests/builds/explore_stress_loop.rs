@@ -93,8 +93,12 @@ fn the_loop_tells_an_accepted_failure_from_a_new_one() {
         let is_free = thread::scope(|scope| { scope.spawn(|| drop(lock.lock())); lock.try_lock().is_ok() });
         let has = |file| std::path::Path::new(file).exists();
         assert!(!(is_plain() && has("new")), "torn");
-        assert!(is_free && !is_plain());
-    }"#;
+        while is_plain() && has("endless") { thread::sleep(Duration::from_millis(1)) }
+        assert!(!(has("untidy") && HAS_RUN.get().is_some()));
+        assert!(is_free && (!is_plain() || has("untidy")));
+    }
+    static HAS_RUN: std::sync::OnceLock<()> = std::sync::OnceLock::new();
+    #[test] fn first() { HAS_RUN.set(()).unwrap() }"#;
     let package = package("accepted", tests);
     explore(&package, &["--accept"]).assert_exit(0, "1 accepted");
     assert_eq!(
@@ -105,8 +109,16 @@ fn the_loop_tells_an_accepted_failure_from_a_new_one() {
         1
     );
     explore(&package, &["--seed=1"]).assert_exit(0, "1 accepted");
-    package.write("new", "");
-    explore(&package, &[]).assert_exit(1, "torn");
+    explore(&package, &["--", "--test-threads=1"]).assert_exit(0, "1 accepted");
+    for (file, n_threads, code, text) in [
+        ("untidy", "1", 4, "one after another"),
+        ("endless", "2", 4, "it keeps running"),
+        ("new", "2", 1, "torn"),
+    ] {
+        package.write(file, "");
+        explore(&package, &["--", "--test-threads", n_threads]).assert_exit(code, text);
+        std::fs::remove_file(package.0.join(file)).unwrap();
+    }
 }
 
 #[test]

@@ -11,6 +11,9 @@ use crate::protocol::scenario::{FurtherFailure, Scenario};
 use crate::protocol::step::FailureStep;
 use crate::protocol::story::{Story, read_story};
 
+/// The fingerprint of a failure that has no schedule, such as one of the stress loop.
+pub const UNSCHEDULED: u32 = 0;
+
 /// The first failure of a model.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
@@ -58,7 +61,7 @@ pub struct Failure {
     pub further: Vec<FurtherFailure>,
     /// A hash of each failing statement, if the search was told of accepted failures.
     pub fingerprints: Vec<u32>,
-    /// The places of its panics, each as `FILE:LINE:`.
+    /// The places of its panics, each as `FILE:LINE:`. That of the test's own failure comes first.
     pub panic_lines: Vec<String>,
     /// Whether the rest of the search has passed, if that has gone on after each failure.
     pub has_passed_otherwise: Option<bool>,

@@ -1,6 +1,7 @@
 //! Runs models in parallel. Each model has its own process, and so does each twin (a rerun with a
 //! known bug switched on).
 
+mod accepted;
 pub(crate) mod dry_run;
 pub(crate) mod explore;
 pub(crate) mod pairs;

@@ -6,11 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use super::accepted::{PANIC_START, is_among};
 use super::plain::{BuildOrdinary, PlainRuns, reported_result};
 use super::{RunOptions, is_wanted};
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{Ended, Termination};
 use crate::process::interrupt::is_interrupted;
+use crate::protocol::failure::FailureKind;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
 /// The tests that have not passed in the serial runs, which are made without the scheduler.
@@ -24,6 +26,8 @@ pub struct SerialRuns {
     unsteady: BTreeSet<ModelId>,
     /// The others. They may only be too slow in an unoptimised build, or on the real clock.
     failed_alone: BTreeSet<ModelId>,
+    /// The output of each test that has failed in the order.
+    outputs: BTreeMap<ModelId, String>,
 }
 
 impl SerialRuns {
@@ -64,7 +68,10 @@ impl SerialRuns {
         build_ordinary: BuildOrdinary<'_>,
     ) -> io::Result<()> {
         let mut plain = PlainRuns::new(tests, options, Some(build_ordinary));
-        for test in failing(tests, &plain.run_in_order(tests[0])?) {
+        let ended = plain.run_in_order(tests[0])?;
+        for test in failing(tests, &ended) {
+            let output = output_of(test, &ended.stdout_text());
+            self.outputs.insert(test.id.clone(), output);
             if is_interrupted() {
                 break;
             } else if plain.passes_alone(test) {
@@ -83,7 +90,7 @@ impl SerialRuns {
     /// Withdraws the pass of a test that `cargo test` would fail.
     pub fn correct(&self, result: &mut TestResult) {
         let reason = match &result.run.id {
-            _ if !result.has_passed() => return,
+            _ if !result.has_passed() && !self.has_new_failure(result) => return,
             id if self.failed_in_order.contains(id) => {
                 "it passes by itself, but not when the selected tests run one after another, \
                  as with `cargo test -- --test-threads=1`"
@@ -99,6 +106,23 @@ impl SerialRuns {
         result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
     }
 
+    /// Returns `true` if a test has only accepted failures in its search, and has failed in another way in the order.
+    fn has_new_failure(&self, result: &TestResult) -> bool {
+        let output = self.outputs.get(&result.run.id);
+        let Some((output, accepted)) = output.zip(result.run.accepted_failure()) else {
+            return false;
+        };
+        let kinds: &[FailureKind] = match output.contains(PANIC_START) {
+            true => &[FailureKind::Panic],
+            false => &[
+                FailureKind::Exit,
+                FailureKind::Deadlock,
+                FailureKind::Signal,
+            ],
+        };
+        !kinds.iter().any(|kind| is_among(*kind, output, accepted))
+    }
+
     /// Returns a note on each test that passes only under the scheduler.
     pub fn notes(&self, results: &[TestResult]) -> Vec<String> {
         let passed = results.iter().filter(|result| result.has_passed());
@@ -111,6 +135,13 @@ impl SerialRuns {
             )
         }))
     }
+}
+
+/// Returns what libtest has printed of one failed test. It prints nothing if the process hangs or crashes.
+fn output_of(test: &FoundModel, stdout: &str) -> String {
+    let heading = format!("---- {} stdout ----", test.id.path);
+    let (_, rest) = stdout.split_once(&heading).unwrap_or_default();
+    rest.split("\n---- ").next().unwrap_or_default().to_owned()
 }
 
 /// Returns the tests that have failed, crashed or been stopped in a serial run.

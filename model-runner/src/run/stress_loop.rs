@@ -5,6 +5,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::accepted::{PANIC_START, before, is_among};
 use super::plain::{PlainRuns, run_unscheduled};
 use super::{Job, RunOptions, run_confirmed, start};
 use crate::discover::FoundModel;
@@ -13,9 +14,8 @@ use crate::process::interrupt::is_interrupted;
 use crate::protocol::exploration::StressLoop;
 use crate::protocol::explore_request::FALLBACK_VARIABLE;
 use crate::protocol::explore_result::WORK_MAX;
-use crate::protocol::failure::{Diagnosis, Failure, FailureKind};
+use crate::protocol::failure::{Diagnosis, Failure, FailureKind, UNSCHEDULED};
 use crate::protocol::note::{Note, NoteKind};
-use crate::protocol::scenario::FurtherFailure;
 use crate::protocol::step::StepKind;
 use crate::protocol::subject::Subject;
 use crate::protocol::verdict::Verdict;
@@ -39,8 +39,6 @@ const SEARCH_FACTOR: u64 = 3;
 /// The search for a failure that only needs a slow thread: its delays as a multiple of the failed run's time, and its size.
 const SLOW_FACTOR: u32 = 2;
 const N_SLOW_EXECUTIONS: u64 = 200;
-/// The text with which `std` begins the place of a panic.
-const PANIC_START: &str = " panicked at ";
 /// The ends of the message of a panic that unwraps a timeout of tokio or of a channel.
 const TIMEOUT_ERRORS: [&str; 2] = [": Elapsed(())", ": Timeout"];
 /// The time for which a test that seems to spin for ever is run without the scheduler.
@@ -91,7 +89,11 @@ pub(super) fn follow_search(test: &FoundModel, run: &mut ModelRun, options: &Run
 
 /// Returns `true` if a test that no schedule passes, but one plain run has, fails in a loop of those.
 pub(super) fn fails_too(test: &FoundModel, result: &mut TestResult, options: &RunOptions) -> bool {
-    let done = repeat(test, Loop::after(&result.run), options, &mut result.cpu_ms);
+    let any_failure = Loop {
+        accepted: None,
+        ..Loop::after(&result.run)
+    };
+    let done = repeat(test, any_failure, options, &mut result.cpu_ms);
     result.run.exploration.stress_loop.n_runs += done.n_runs;
     done.failure
         .is_some_and(|failure| !may_be_timeout(&failure, None))
@@ -135,7 +137,8 @@ pub(super) fn is_overdue(result: &TestResult) -> bool {
     let exploration = &result.run.exploration;
     let search = exploration.result.unwrap_or_default();
     let expected_ms = search.plain_ms + exploration.cpu_ms / search.n_complete.max(1);
-    result.has_passed()
+    let cannot_hang = |accepted: &Failure| !is_among(FailureKind::Deadlock, "", accepted);
+    (result.has_passed() || result.run.accepted_failure().is_some_and(cannot_hang))
         && exploration.stress_loop.is_unfinished()
         && Duration::from_millis(expected_ms) * OVERDUE_FACTOR < CONFIRMING_TIME
 }
@@ -172,9 +175,12 @@ pub(super) fn settle(
     let Some(first) = &seen.failure else {
         return;
     };
-    let searched = search_again(job, options);
+    let job = &past_accepted(job, result.run.accepted_failure());
+    let mut searched = search_again(job, options);
     result.cpu_ms += searched.cpu_ms;
     if searched.outcome == TestOutcome::Failed && searched.run.accepted_failure().is_none() {
+        let new = searched.run.failure.take();
+        searched.run.failure = new.map(|new| before(new, result.run.accepted_failure()));
         *result = TestResult {
             cpu_ms: result.cpu_ms,
             ..searched
@@ -185,7 +191,8 @@ pub(super) fn settle(
 
     let slowed = search_with_slow_threads(job, seen.duration, options);
     result.cpu_ms += slowed.exploration.cpu_ms;
-    let may_be_timeout = |failure: &Failure| may_be_timeout(failure, slowed.failure.as_ref());
+    let when_slow = (slowed.failure.as_ref()).filter(|_| slowed.accepted_failure().is_none());
+    let may_be_timeout = |failure: &Failure| may_be_timeout(failure, when_slow);
     let noun = job.model.subject().noun();
     let is_timed = may_be_timeout(first);
     let ordinary = plain_runs.in_ordinary_build(job.model);
@@ -247,6 +254,18 @@ pub(super) fn settle(
         }
     };
     result.run.notes.insert(0, Note::about("stress-loop", text));
+}
+
+/// Returns a search that goes on after the failures found so far, but ends at a new one even with `--accept`.
+fn past_accepted<'a>(job: &Job<'a>, accepted: Option<&Failure>) -> Job<'a> {
+    let mut job = job.clone();
+    let found = accepted.into_iter().flat_map(Failure::all_fingerprints);
+    job.search.accepted.extend(found.map(|it| (it, Vec::new())));
+    // Only a request with an entry gets fingerprints, and no execution has this one.
+    if std::mem::take(&mut job.search.accepts_all) {
+        job.search.accepted.push((UNSCHEDULED, Vec::new()));
+    }
+    job
 }
 
 /// Searches a test with other seeds and a larger budget.
@@ -356,39 +375,11 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
                 ..Failure::default()
             })
         });
-        (done.failure)
-            .take_if(|it| (extent.accepted.as_ref()).is_some_and(|all| is_among(it, all)));
+        if let Some(accepted) = &extent.accepted {
+            (done.failure).take_if(|it| is_among(it.kind, &it.diagnosis.output, accepted));
+        }
     }
     done
-}
-
-/// Returns `true` if a plain run has failed as one of the `accepted` executions did. Only a panic says where.
-fn is_among(plain: &Failure, accepted: &Failure) -> bool {
-    use FailureKind::{Deadlock, Error, Exit, Hang, Livelock, Panic};
-    let (_, place) = (plain.diagnosis.output.split_once(PANIC_START)).unwrap_or_default();
-    let further = accepted.further.iter().map(|it| (it.kind, &it.panic_lines));
-    let mut all = further.chain([(accepted.kind, &accepted.panic_lines)]);
-    all.any(|(kind, lines)| match (plain.kind, kind) {
-        (Panic, _) => lines.iter().any(|line| place.starts_with(line)),
-        (Deadlock, Livelock | Hang) | (Exit, Error) => true,
-        (own, other) => own == other,
-    })
-}
-
-/// Returns the failure of a plain run, with the accepted ones as its further failures.
-fn before(mut plain: Failure, accepted: Option<&Failure>) -> Failure {
-    if let Some(accepted) = accepted.cloned() {
-        plain.further.push(FurtherFailure {
-            kind: accepted.kind,
-            message: accepted.message,
-            scenario: accepted.scenario,
-            faults: accepted.faults,
-            fingerprints: accepted.fingerprints,
-            panic_lines: accepted.panic_lines,
-        });
-        plain.further.extend(accepted.further);
-    }
-    plain
 }
 
 /// Returns the way in which a run has failed, if it has. A limit on time or memory fails nothing.
