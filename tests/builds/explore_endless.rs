@@ -170,8 +170,10 @@ fn a_stall_outlasts_a_loop_of_the_other_thread() {
         });
     }";
     // Without a clock, `--max-delay` is no limit.
-    for n_rounds in ["9_000", "60_000"] {
-        explore("stall", &tests.replace("9_000", n_rounds), &[])
+    for (n_rounds, seed) in [("9_000", "0"), ("60_000", "0"), ("60_000", "4")] {
+        // This leaves out the stress loop, which finds the race on a busy machine.
+        let arguments = ["--executions=30", "--seed", seed];
+        explore("stall", &tests.replace("9_000", n_rounds), &arguments)
             .assert_exit(1, "test reads_in_a_gap ... FAILED");
     }
 }

@@ -256,9 +256,12 @@ impl Search<'_> {
     }
 
     fn fitted(&self, first: &Run, plan: Plan) -> Plan {
+        // The sweep visits a site only once with each policy, which is too seldom to leave this to chance.
+        let is_first_visit = plan.stalls.n_new_sites > 0
+            && (plan.stalls.sites, plan.policy) == (Sites::Gaps, Policy::Eager);
         let has_long_stalls = plan.strategy == Strategy::Stalls
             && plan.stalls.is_exclusive
-            && plan.seed.is_multiple_of(LONG_STALL_PERIOD)
+            && (is_first_visit || plan.seed.is_multiple_of(LONG_STALL_PERIOD))
             && first.outcome.n_steps > SLICE_STEPS;
         // A test without a clock cannot tell how long a stall is, so one may last to its end.
         let whole_ns = match self.coverage.seen.has(Seen::TIME) || first.ending != Ending::Passed {
