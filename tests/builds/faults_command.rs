@@ -109,6 +109,19 @@ fn faults_are_reported_and_accepted_apart_from_other_failures() {
         .assert_exit(0, "did you mean `appends`?");
 }
 
+#[test]
+fn an_accepted_failure_of_the_default_schedule_hides_none_after_a_fault() {
+    let scratch = Scratch::with_warm_target("faults-past-accepted");
+    let test = r#"#[test] fn forgets_to_join() {
+        let worker = std::thread::spawn(|| ());
+        let _ = Log::create("joins").append();
+        assert!(worker.is_finished());
+    }"#;
+    scratch.package(&format!("{LOG}{test}"));
+    explore(&scratch, &["--accept"]).assert_exit(0, "1 accepted");
+    explore(&scratch, &["--faults=io"]).assert_exit(1, "but now it hangs with io");
+}
+
 fn check_formats(scratch: &Scratch) {
     let inputs = [
         ("explore", "true"),

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::{Halt, Search};
 use crate::explore_request::FURTHER_FAILURES_MAX;
 use crate::search::executor::budget::Stage;
-use crate::search::executor::run::Run;
+use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
 use crate::search::triage::{failure, further, nearby};
 use crate::shared::Seen;
@@ -60,7 +60,7 @@ impl Search<'_> {
         true
     }
 
-    /// Samples a test whose default schedule has an accepted failure.
+    /// Samples a test whose default schedule has an accepted failure, and injects faults into one that passes.
     pub(super) fn sample_past(&mut self, failed: &Run) -> Result<(), Halt> {
         let seen = failed.outcome.seen;
         if !seen.has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]) {
@@ -69,7 +69,20 @@ impl Search<'_> {
         self.is_parallel &= seen.has(Seen::RUNTIME);
         self.work_max = self.budget.work_per_execution(failed.outcome.work());
         self.stage = Some(Stage::Samples);
-        self.sample(failed, N_SAMPLES)
+        let mut passed = None;
+        while self.coverage.n_sampled < N_SAMPLES {
+            let plan = self.draw_plan(failed);
+            match self.run_sample(plan) {
+                Ok(run) if run.ending == Ending::Passed && !self.is_late(&run) => {
+                    passed.get_or_insert(run);
+                }
+                Ok(_) => {}
+                Err(Halt::Saturated) => break,
+                Err(halt) => return Err(halt),
+            }
+        }
+        self.stage = None;
+        passed.map_or(Ok(()), |passed| self.inject_faults(&passed))
     }
 
     /// Returns the end of a search that may have put failures aside. `--accept` must learn of them however it has ended.
