@@ -58,13 +58,22 @@ mod explore_request;
 #[path = "../../model-runner/src/protocol/explore_result.rs"]
 mod explore_result;
 #[forbid(unsafe_code)]
+#[path = "../../model-runner/src/protocol/failure_text.rs"]
+mod failure_text;
+#[forbid(unsafe_code)]
 mod faults;
+#[forbid(unsafe_code)]
+#[path = "../../model-runner/src/protocol/hash.rs"]
+mod hash;
 #[forbid(unsafe_code)]
 mod json;
 #[forbid(unsafe_code)]
 mod known_functions;
 #[forbid(unsafe_code)]
 mod lock_methods;
+#[forbid(unsafe_code)]
+#[path = "../../model-runner/src/protocol/panic_report.rs"]
+mod panic_report;
 #[forbid(unsafe_code)]
 mod private_copy;
 #[forbid(unsafe_code)]

@@ -1,6 +1,8 @@
 //! Random numbers that a replay token can rely on: SplitMix64, which no release may change (Steele,
 //! Lea and Flood, "Fast Splittable Pseudorandom Number Generators", OOPSLA 2014).
 
+pub(crate) use crate::hash::mix;
+
 /// A stream of random numbers.
 #[derive(Clone, Debug)]
 pub(crate) struct Random(pub(crate) u64);
@@ -25,14 +27,6 @@ impl Random {
     pub(crate) fn among<T: Copy>(&mut self, values: &[T]) -> T {
         values[self.below(values.len())]
     }
-}
-
-/// Returns a hash of two numbers.
-pub(crate) fn mix(first: u64, second: u64) -> u64 {
-    let mut hash = first.wrapping_add(second.wrapping_mul(0xd6e8_feb8_6659_fd93));
-    hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    hash ^ (hash >> 31)
 }
 
 #[cfg(test)]

@@ -122,6 +122,28 @@ fn the_loop_tells_an_accepted_failure_from_a_new_one() {
 }
 
 #[test]
+fn an_accepted_panic_of_the_loop_hides_no_other() {
+    // A test that reads the date gets ten runs. Some get past the new failure, and meet the accepted one.
+    let tests = r#"#[test] fn tears() { beside(|| {
+        let has = |file| std::path::Path::new(file).exists();
+        let is_unlucky = std::time::UNIX_EPOCH.elapsed().unwrap().as_micros() % 3 != 0;
+        assert!(!(is_plain() && has("new") && is_unlucky), "lost");
+        assert!(!(is_plain() || has("scheduled")), "torn");
+    }) }"#;
+    let package = package("accepted-in-loop", tests);
+    explore(&package, &["--accept"]).assert_exit(0, "1 accepted");
+    explore(&package, &["--seed=1"]).assert_exit(0, "1 accepted");
+    package.write("new", "");
+    for _ in 0..3 {
+        explore(&package, &[]).assert_exit(1, "lost");
+    }
+
+    // A search that finds the same panic gives it the same number.
+    std::fs::rename(package.0.join("new"), package.0.join("scheduled")).unwrap();
+    explore(&package, &[]).assert_exit(0, "1 accepted");
+}
+
+#[test]
 fn a_short_test_that_reads_the_date_gets_several_runs() {
     let tests = "#[test] fn stamps() { std::time::SystemTime::now(); }
     #[test] fn naps() { thread::sleep(Duration::from_millis(600)); stamps() }

@@ -80,6 +80,8 @@ pub(crate) struct StressLoop {
     pub(crate) duration: Duration,
     pub(crate) has_ended: bool,
     pub(crate) failure: Option<Box<Failure>>,
+    /// The first accepted panic that the search has not found.
+    pub(crate) put_aside: Option<Box<Failure>>,
     /// The reason why a further run has given no result.
     pub(crate) obstacle: Option<String>,
 }

@@ -107,6 +107,16 @@ impl FromStr for ExploreRequest {
 }
 
 impl ExploreRequest {
+    /// Returns `true` if a fingerprint is accepted after these kinds of fault.
+    pub(crate) fn lists(&self, fingerprint: u32, faults: &[&str]) -> bool {
+        has_entry(&self.accepted, &fingerprint, faults)
+    }
+
+    /// Returns `true` if every failure with this id is.
+    pub(crate) fn accepts_kind(&self, kind: &str, faults: &[&str]) -> bool {
+        has_entry(&self.accepted_kinds, &kind.to_owned(), faults)
+    }
+
     fn read_field(&mut self, line: &str) -> Option<()> {
         let (name, value) = line.split_once(' ')?;
         match name {
@@ -136,6 +146,11 @@ impl ExploreRequest {
         }
         Some(())
     }
+}
+
+fn has_entry<T: PartialEq>(entries: &[(T, Vec<String>)], key: &T, faults: &[&str]) -> bool {
+    let is_among = |needed: &[String]| needed.iter().all(|it| faults.contains(&it.as_str()));
+    (entries.iter()).any(|(known, needed)| known == key && is_among(needed))
 }
 
 fn with_faults((failure, faults): &(impl Display, Vec<String>)) -> String {

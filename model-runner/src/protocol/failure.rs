@@ -11,7 +11,7 @@ use crate::protocol::scenario::{FurtherFailure, Scenario};
 use crate::protocol::step::FailureStep;
 use crate::protocol::story::{Story, read_story};
 
-/// The fingerprint of a failure that has no schedule, such as one of the stress loop.
+/// The fingerprint of a failure that has neither a schedule nor a panic, such as a hang in the stress loop.
 pub const UNSCHEDULED: u32 = 0;
 
 /// The first failure of a model.

@@ -1,20 +1,20 @@
-//! Tells whether a run without the scheduler has failed as an accepted execution of the same search did. Such a run has
-//! no steps, so only its panics say where it failed.
+//! Tells whether a run without the scheduler has failed in a way that is accepted. Such a run has no steps, so only
+//! its panics say where it failed.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
-use crate::protocol::failure::{Failure, FailureKind};
+use crate::protocol::explore_request::ExploreRequest;
+use crate::protocol::failure::{Failure, FailureKind, UNSCHEDULED};
+use crate::protocol::failure_text::{EXIT_SEED, of_panic};
+use crate::protocol::hash::hash_of;
+use crate::protocol::panic_report::{PANIC, Panic};
 use crate::protocol::scenario::FurtherFailure;
-
-/// The text with which `std` begins the place of a panic.
-pub(super) const PANIC_START: &str = " panicked at ";
-/// The way in which it prints the error of a poisoned lock, which only follows another panic.
-const POISONED: &str = "PoisonError {";
 
 /// Returns `true` if a plain run that has ended in this way, with this output, has one of the `accepted` failures.
 pub(super) fn is_among(kind: FailureKind, output: &str, accepted: &Failure) -> bool {
     use FailureKind::{Deadlock, Error, Exit, Hang, Livelock, Other, Panic};
-    let seen = panic_lines(output);
+    let seen = BTreeSet::from_iter(panic_lines(output));
     let all = each_of(accepted);
     let known = BTreeSet::from_iter(all.iter().flat_map(|it| &it.panic_lines));
     let has_no_new_panic = seen.iter().all(|line| known.contains(line));
@@ -48,16 +48,38 @@ fn each_of(failure: &Failure) -> Vec<FurtherFailure> {
     [first].into_iter().chain(failure.further).collect()
 }
 
+/// Returns the fingerprints of a plain run's failure. Those of its panics are the ones that a search would give them.
+pub(super) fn fingerprints(output: &str, has_ended_by_panic: bool, root: &Path) -> Vec<u32> {
+    let mut all = BTreeSet::from_iter(own_panics(output).map(|panic| {
+        // Only the files of the workspace have relative paths.
+        let file = Some(Path::new(&panic.place.0)).filter(|file| file.is_relative());
+        let source = file.and_then(|file| std::fs::read_to_string(root.join(file)).ok());
+        hash_of(EXIT_SEED.into(), &of_panic(&panic, source))
+    }));
+    if all.is_empty() || !has_ended_by_panic {
+        all.insert(UNSCHEDULED);
+    }
+    Vec::from_iter(all)
+}
+
+/// Returns `true` if a plain run has failed only by panics that a request accepts.
+pub(super) fn is_listed(failure: &Failure, request: &ExploreRequest) -> bool {
+    let is_listed = |it: &u32| *it != UNSCHEDULED && request.lists(*it, &[]);
+    failure.kind == FailureKind::Panic
+        && (request.accepts_kind("panic", &[]) || failure.fingerprints.iter().all(is_listed))
+}
+
 /// Returns the places of the panics in an output, as [`Failure::panic_lines`] has them.
-fn panic_lines(output: &str) -> BTreeSet<String> {
-    let place_of = |report: &str| {
-        let mut lines = report.lines();
-        let (place, _column) = lines.next()?.trim_end_matches(':').rsplit_once(':')?;
-        let is_own = lines.next().is_none_or(|said| !said.contains(POISONED));
-        is_own.then(|| format!("{place}:"))
-    };
-    let reports = output.split(PANIC_START).skip(1);
-    reports.filter_map(place_of).collect()
+pub(super) fn panic_lines(output: &str) -> Vec<String> {
+    let mut lines = Vec::from_iter(own_panics(output).map(|panic| panic.printed_line()));
+    lines.reverse();
+    lines
+}
+
+/// Returns the panics in an output, without those at a lock that another has poisoned.
+fn own_panics(output: &str) -> impl Iterator<Item = Panic> {
+    let panics = output.split(PANIC).skip(1).filter_map(Panic::parse);
+    panics.filter(|panic| !panic.is_at_poison())
 }
 
 #[cfg(test)]

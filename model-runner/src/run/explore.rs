@@ -172,7 +172,7 @@ pub fn explore(
             stress_loop::check_endless(test, &mut result, options);
         }
         if stress_loop::is_overdue(&result) {
-            stress_loop::check_overdue(test, &mut result, options);
+            stress_loop::check_overdue(&job, &mut result, options);
         }
         stress_loop::settle(&job, &mut plain_runs, options, &mut result);
         if let Some(n_tried) = n_tried_in_vain(&result) {
@@ -225,7 +225,8 @@ impl ExploreOptions {
     }
 
     fn needs_plain_runs(&self, result: &TestResult) -> bool {
-        let has_failed_in_loop = result.run.exploration.stress_loop.failure.is_some();
+        let done = &result.run.exploration.stress_loop;
+        let has_failed_in_loop = done.failure.is_some() || done.put_aside.is_some();
         !self.skips_plain_runs
             && (has_failed_in_loop
                 || stress_loop::seems_endless(result)

@@ -124,7 +124,7 @@ fn search(
     };
     let mut run = start(at, &claiming, options, report);
     if job.loops && !loops_alone(&run) {
-        follow_search(job.model, &mut run, options);
+        follow_search(job, &mut run, options);
     }
     run
 }
@@ -155,14 +155,14 @@ fn has_gone_wrong(run: &ModelRun) -> bool {
 fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) -> bool {
     if loops_alone(run) && !has_gone_wrong(run) {
         if job.loops {
-            follow_search(job.model, run, options);
+            follow_search(job, run, options);
         }
         return true;
     }
     if recurrence(at, job, run, options) == Recurrence::Recurs {
         check_control(at, job, run, options);
         if job.loops && loops_alone(run) {
-            follow_search(job.model, run, options);
+            follow_search(job, run, options);
         }
         return true;
     }

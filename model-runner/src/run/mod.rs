@@ -447,7 +447,7 @@ fn start(
     });
     let mut run = run_one(at, job, &options, report);
     if job.loops {
-        stress_loop::follow_search(job.model, &mut run, &options);
+        stress_loop::follow_search(job, &mut run, &options);
     }
     run
 }

@@ -6,13 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::accepted::{PANIC_START, is_among};
+use super::accepted::is_among;
 use super::plain::{BuildOrdinary, PlainRuns, reported_result};
 use super::{RunOptions, is_wanted};
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{Ended, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::failure::FailureKind;
+use crate::protocol::panic_report::PANIC;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
 /// The tests that have not passed in the serial runs, which are made without the scheduler.
@@ -112,7 +113,7 @@ impl SerialRuns {
         let Some((output, accepted)) = output.zip(result.run.accepted_failure()) else {
             return false;
         };
-        let kinds: &[FailureKind] = match output.contains(PANIC_START) {
+        let kinds: &[FailureKind] = match output.contains(PANIC) {
             true => &[FailureKind::Panic],
             false => &[
                 FailureKind::Exit,

@@ -5,17 +5,18 @@
 
 use std::time::{Duration, Instant};
 
-use super::accepted::{PANIC_START, before, is_among};
+use super::accepted::{before, fingerprints, is_among, is_listed, panic_lines};
 use super::plain::{PlainRuns, run_unscheduled};
 use super::{Job, RunOptions, run_confirmed, start};
 use crate::discover::FoundModel;
 use crate::process::child::{Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::exploration::StressLoop;
-use crate::protocol::explore_request::FALLBACK_VARIABLE;
+use crate::protocol::explore_request::{ExploreRequest, FALLBACK_VARIABLE};
 use crate::protocol::explore_result::WORK_MAX;
 use crate::protocol::failure::{Diagnosis, Failure, FailureKind, UNSCHEDULED};
 use crate::protocol::note::{Note, NoteKind};
+use crate::protocol::panic_report::{PANIC, returned_error};
 use crate::protocol::step::StepKind;
 use crate::protocol::subject::Subject;
 use crate::protocol::verdict::Verdict;
@@ -41,6 +42,8 @@ const SLOW_FACTOR: u32 = 2;
 const N_SLOW_EXECUTIONS: u64 = 200;
 /// The ends of the message of a panic that unwraps a timeout of tokio or of a channel.
 const TIMEOUT_ERRORS: [&str; 2] = [": Elapsed(())", ": Timeout"];
+/// The exit code after a panic.
+const PANIC_CODE: i32 = 101;
 /// The time for which a test that seems to spin for ever is run without the scheduler.
 pub(super) const SPINNING_TIME: Duration = Duration::from_secs(5);
 
@@ -51,8 +54,10 @@ struct Loop {
     time: Duration,
     /// `true` if any panic is a failure, as for a program that has caught none in its search.
     counts_any_panic: bool,
-    /// The accepted failures, after which the loop goes on.
+    /// The accepted failures that the search has found, after which the loop goes on.
     accepted: Option<Failure>,
+    /// The request that lists further ones.
+    request: ExploreRequest,
 }
 
 impl Loop {
@@ -63,17 +68,31 @@ impl Loop {
             time: TIME_MIN.max(Duration::from_millis(run.exploration.cpu_ms / TIME_DIVISOR)),
             counts_any_panic: run.subject == Subject::Program && !search.bears_panics,
             accepted: run.accepted_failure().cloned(),
+            request: ExploreRequest::default(),
+        }
+    }
+
+    /// Returns a loop that also goes on after the accepted panics that the search has not found.
+    fn past(job: &Job<'_>, run: &ModelRun) -> Loop {
+        Loop {
+            request: job.search.clone(),
+            ..Loop::after(run)
         }
     }
 }
 
 /// Runs the loop that a search has asked for, unless that has failed.
-pub(super) fn follow_search(test: &FoundModel, run: &mut ModelRun, options: &RunOptions) {
+pub(super) fn follow_search(job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) {
+    let test = job.model;
     let is_open = matches!(run.verdict, Verdict::Sampled(_) | Verdict::CutOff { .. })
         || run.accepted_failure().is_some();
     if is_open && run.exploration.unsupported.is_none() && !test.binary.lacks_runner {
-        run.exploration.stress_loop =
-            repeat(test, Loop::after(run), options, &mut run.exploration.cpu_ms);
+        run.exploration.stress_loop = repeat(
+            test,
+            Loop::past(job, run),
+            options,
+            &mut run.exploration.cpu_ms,
+        );
     }
     let done = &run.exploration.stress_loop;
     let unfinished = done
@@ -144,16 +163,19 @@ pub(super) fn is_overdue(result: &TestResult) -> bool {
 }
 
 /// Withdraws the pass of such a test, unless it ends while no other test runs. It may only be slow, so it does not fail.
-pub(super) fn check_overdue(test: &FoundModel, result: &mut TestResult, options: &RunOptions) {
+pub(super) fn check_overdue(job: &Job<'_>, result: &mut TestResult, options: &RunOptions) {
+    let test = job.model;
     let longer = Loop {
         n_runs: N_OVERDUE_RUNS,
         time: CONFIRMING_TIME,
-        ..Loop::after(&result.run)
+        ..Loop::past(job, &result.run)
     };
     let done = repeat(test, longer, options, &mut result.cpu_ms);
+    let first = &mut result.run.exploration.stress_loop;
     if done.failure.is_some() {
-        result.run.exploration.stress_loop = done;
+        *first = done;
     } else if done.is_unfinished() && done.duration > CONFIRMING_TIME / 2 {
+        first.put_aside = None;
         let reason = "it keeps running without the scheduler";
         result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
         let text = format!(
@@ -161,6 +183,8 @@ pub(super) fn check_overdue(test: &FoundModel, result: &mut TestResult, options:
             test.subject().noun()
         );
         result.run.notes.insert(0, Note::about("stress-loop", text));
+    } else if done.put_aside.is_some() {
+        first.put_aside = done.put_aside;
     }
 }
 
@@ -173,6 +197,11 @@ pub(super) fn settle(
 ) {
     let seen = result.run.exploration.stress_loop.clone();
     let Some(first) = &seen.failure else {
+        if let Some(mut accepted) = seen.put_aside.filter(|_| result.run.failure.is_none()) {
+            accepted.has_passed_otherwise = result.has_passed().then_some(true);
+            (result.outcome, result.run.verdict) = (TestOutcome::Failed, Verdict::Failed);
+            result.run.failure = Some(*accepted);
+        }
         return;
     };
     let job = &past_accepted(job, result.run.accepted_failure());
@@ -204,7 +233,7 @@ pub(super) fn settle(
             N_CONFIRMING_RUNS
         },
         time: CONFIRMING_TIME,
-        ..Loop::after(&result.run)
+        ..Loop::past(job, &result.run)
     };
     let again = repeat(test, longer, options, &mut result.cpu_ms);
     let slow = "on the real clock, which may only have been too slow";
@@ -303,7 +332,7 @@ fn may_be_timeout(failure: &Failure, slowed: Option<&Failure>) -> bool {
     let (_, panic) = failure
         .diagnosis
         .output
-        .split_once(PANIC_START)
+        .split_once(PANIC)
         .unwrap_or_default();
     let said = panic.lines().nth(1).unwrap_or_default();
     let is_like_slowed = slowed.is_some_and(|slowed| panics_alike(failure, slowed));
@@ -313,7 +342,7 @@ fn may_be_timeout(failure: &Failure, slowed: Option<&Failure>) -> bool {
 
 /// Returns `true` if the first panic of a plain run is at a line at which an execution has panicked, or if neither has.
 fn panics_alike(plain: &Failure, scheduled: &Failure) -> bool {
-    let Some((_, place)) = plain.diagnosis.output.split_once(PANIC_START) else {
+    let Some((_, place)) = plain.diagnosis.output.split_once(PANIC) else {
         return scheduled.kind != FailureKind::Panic;
     };
     let panics = scheduled
@@ -329,9 +358,10 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
     let Loop { n_runs, time, .. } = extent;
     let began = Instant::now();
     let mut done = StressLoop::default();
+    // No run starts that is unlikely to end in time.
     while done.n_runs < n_runs
         && done.failure.is_none()
-        && began.elapsed() < time
+        && began.elapsed() + done.duration < time
         && !is_interrupted()
     {
         let limits = Limits {
@@ -364,12 +394,15 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         done.duration = ended.elapsed;
         done.has_ended = matches!(ended.ending, Termination::Ended(_));
         done.failure = symptom(&ended, &extent).map(|(kind, message)| {
+            let output = without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text();
             Box::new(Failure {
                 kind,
+                fingerprints: fingerprints(&output, has_ended_by_panic(&ended), &options.root),
+                panic_lines: panic_lines(&output),
                 message,
                 execution: done.n_runs,
                 diagnosis: Diagnosis {
-                    output: without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text(),
+                    output,
                     ..Diagnosis::default()
                 },
                 ..Failure::default()
@@ -378,8 +411,17 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         if let Some(accepted) = &extent.accepted {
             (done.failure).take_if(|it| is_among(it.kind, &it.diagnosis.output, accepted));
         }
+        if let Some(listed) = done.failure.take_if(|it| is_listed(it, &extent.request)) {
+            done.put_aside.get_or_insert(listed);
+        }
     }
     done
+}
+
+/// Returns `true` if a run has failed by a panic, and not by an error or exit after one that it expects.
+fn has_ended_by_panic(ended: &Ended) -> bool {
+    matches!(ended.ending, Termination::Ended(status) if status.code() == Some(PANIC_CODE))
+        && returned_error(&ended.stderr_text()).is_none()
 }
 
 /// Returns the way in which a run has failed, if it has. A limit on time or memory fails nothing.

@@ -1,9 +1,8 @@
 //! The output of an execution, as a report shows it.
 
+use crate::panic_report::{PANIC, is_result_line};
 use crate::subject::test_paths;
 
-/// The words that introduce the location of a panic.
-pub(crate) const PANIC: &str = " panicked at ";
 /// The number of lines that a search shows of a failing test's output, and the length of each.
 const LINES_MAX: usize = 30;
 const LINE_CHARS_MAX: usize = 400;
@@ -38,11 +37,6 @@ pub(crate) fn failed_test(output: &str, pair: &str) -> Option<usize> {
     let mut failures = output.lines().filter(|line| line.ends_with(" ... FAILED"));
     failures
         .find_map(|line| test_paths(pair).position(|path| line.contains(&format!("test {path} "))))
-}
-
-/// Returns `true` for the line that libtest prints when one of several parallel tests has ended.
-pub(crate) fn is_result_line(line: &str) -> bool {
-    line.starts_with("test ") && (line.ends_with(" ... ok") || line.ends_with(" ... FAILED"))
 }
 
 /// Returns the last lines of a test's output, unless they would only repeat the failure's message.

@@ -12,19 +12,4 @@ impl ExploreRequest {
     pub(crate) fn goes_on(&self) -> bool {
         self.all_failures || self.needs_fingerprints()
     }
-
-    /// Returns `true` if a fingerprint is accepted after these kinds of fault.
-    pub(crate) fn lists(&self, fingerprint: u32, faults: &[&str]) -> bool {
-        has_entry(&self.accepted, &fingerprint, faults)
-    }
-
-    /// Returns `true` if every failure with this id is.
-    pub(crate) fn accepts_kind(&self, kind: &str, faults: &[&str]) -> bool {
-        has_entry(&self.accepted_kinds, &kind.to_owned(), faults)
-    }
-}
-
-fn has_entry<T: PartialEq>(entries: &[(T, Vec<String>)], key: &T, faults: &[&str]) -> bool {
-    let is_among = |needed: &[String]| needed.iter().all(|it| faults.contains(&it.as_str()));
-    (entries.iter()).any(|(known, needed)| known == key && is_among(needed))
 }

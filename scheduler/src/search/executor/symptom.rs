@@ -3,27 +3,18 @@
 
 use super::fault_verdict::{Harm, Victim};
 use super::run::{Ending, Run};
+use crate::panic_report::{PANIC, Panic, returned_error};
 use crate::script::ViolationKind;
-use crate::search::base::output::{PANIC, failed_test, is_result_line};
+use crate::search::base::output::failed_test;
 use crate::search::base::places::Place;
 use crate::subject::{MAIN, test_paths};
 use crate::sys::Signal;
 
 /// The way in which `std` prints the error of a refused io_uring. A thread's panic at it is the tool's doing.
 const REFUSED_CALL: &str = "Os { code: 38,";
-/// The way in which it prints the error of a poisoned lock.
-const POISONED: &str = "PoisonError {";
 
 /// The number of characters of a message.
 const MESSAGE_CHARS_MAX: usize = 2_000;
-/// The prefixes of the lines that follow the message of a panic.
-const AFTER_PANIC: [&str; 5] = [
-    "note: run with",
-    "stack backtrace:",
-    "thread '",
-    "FAILED",
-    "Error: ",
-];
 
 /// A failure without its steps.
 pub(crate) struct Symptom {
@@ -32,16 +23,6 @@ pub(crate) struct Symptom {
     subject: &'static str,
     /// The last panic other than the failure itself, and the first, which has often caused the rest.
     earlier_panics: Vec<Panic>,
-}
-
-#[derive(Clone, PartialEq, Eq)]
-struct Panic {
-    message: String,
-    place: Place,
-    /// `true` if it unwraps the error of a call that the kernel seems to lack.
-    is_at_refusal: bool,
-    /// `true` if it unwraps the error of a poisoned lock.
-    is_at_poison: bool,
 }
 
 enum Kind {
@@ -87,7 +68,7 @@ impl Symptom {
         if let Kind::Panic(last) = &kind {
             panics.retain(|panic| panic != last);
         }
-        panics.retain(|panic| !panic.is_at_refusal);
+        panics.retain(|panic| !panic.first_line().contains(REFUSED_CALL));
         let mut earlier_panics = Vec::from_iter(panics.pop());
         earlier_panics.extend(panics.into_iter().next());
         earlier_panics.dedup_by(|a, b| a.place == b.place);
@@ -168,19 +149,18 @@ impl Symptom {
     }
 
     /// Returns the panics, without those at a lock that another has poisoned.
-    pub(crate) fn own_panics(&self) -> impl Iterator<Item = (&str, &Place)> {
+    pub(crate) fn own_panics(&self) -> impl Iterator<Item = &Panic> {
         let last = match &self.kind {
             Kind::Panic(panic) => Some(panic),
             _ => None,
         };
         let all = last.into_iter().chain(&self.earlier_panics);
-        all.filter(|panic| !panic.is_at_poison)
-            .map(|panic| (panic.message.as_str(), &panic.place))
+        all.filter(|panic| !panic.is_at_poison())
     }
 
     /// Returns the places of those, as `std` prints them before the column.
     pub(crate) fn panic_lines(&self) -> Vec<String> {
-        Vec::from_iter((self.own_panics()).map(|(_, (file, line))| format!("{file}:{line}:")))
+        Vec::from_iter(self.own_panics().map(Panic::printed_line))
     }
 
     /// Describes the failure. `stuck` has the names of the tasks that never end.
@@ -245,15 +225,6 @@ fn signal_name(signal: Signal) -> String {
     }
 }
 
-/// Returns the error that `Termination::report` has printed for the test function.
-fn returned_error(output: &str) -> Option<&str> {
-    let (before, rest) = output.rsplit_once("Error: ")?;
-    let begins_line = before.is_empty() || before.ends_with('\n') || before.ends_with("... ");
-    rest.lines()
-        .next()
-        .filter(|_| begins_line && !rest.contains(PANIC))
-}
-
 /// Returns the message of each panic in a test's output, with its location. Panics after the last
 /// one of the thread called `test` are left out, because they only follow from it.
 fn panics(output: &str, test: &str) -> Vec<Panic> {
@@ -266,26 +237,8 @@ fn panics(output: &str, test: &str) -> Vec<Panic> {
         .split(PANIC)
         .skip(1)
         .take(n_panics)
-        .filter_map(parse_panic)
+        .filter_map(Panic::parse)
         .collect()
-}
-
-fn parse_panic(report: &str) -> Option<Panic> {
-    let (place, rest) = report.split_once(":\n")?;
-    let (place, _column) = place.rsplit_once(':')?;
-    let (file, line) = place.rsplit_once(':')?;
-    let text: Vec<&str> = rest
-        .lines()
-        .take_while(|line| {
-            !is_result_line(line) && !AFTER_PANIC.iter().any(|start| line.starts_with(start))
-        })
-        .collect();
-    Some(Panic {
-        message: text.join("\n").trim_end().to_owned(),
-        place: (file.to_owned(), line.parse().ok()?),
-        is_at_refusal: text.first().is_some_and(|line| line.contains(REFUSED_CALL)),
-        is_at_poison: text.first().is_some_and(|line| line.contains(POISONED)),
-    })
 }
 
 #[cfg(test)]

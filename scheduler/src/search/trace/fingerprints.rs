@@ -6,8 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use super::signature::{Kind, hash_of, statement};
+use super::signature::Kind;
 use super::steps::{Row, StepKind};
+use crate::failure_text::{bare_statement, gist, of_panic};
+use crate::hash::hash_of;
 use crate::search::base::places::{Place, Places};
 use crate::search::executor::run::Run;
 use crate::search::executor::symptom::Symptom;
@@ -41,9 +43,8 @@ pub(crate) fn fingerprints(
             place.and_then(code_at).into_iter().collect()
         }
     };
-    for (message, place) in symptom.own_panics() {
-        let code = code_at(place).unwrap_or_else(|| gist(message.to_owned()));
-        texts.insert(format!("panic {code}"));
+    for panic in symptom.own_panics() {
+        texts.insert(of_panic(panic, places.source(&panic.place.0)));
     }
     if texts.is_empty() {
         texts.insert(String::new());
@@ -108,74 +109,4 @@ fn loop_of(actor: Actor, rows: &[Row]) -> Vec<&Row> {
     // One round may itself repeat a line.
     let period = (1..=own.len() / 2).rfind(has_period);
     own[..period.unwrap_or(0)].to_vec()
-}
-
-/// Returns the statement at a line without its comments, after its function's name and the number of its twins before it
-/// there.
-fn bare_statement(source: &str, line: usize) -> Option<String> {
-    let is_code = |text: &&str| !text.trim_start().starts_with("//");
-    let line = source.lines().take(line).filter(is_code).count();
-    let code = source.lines().filter(is_code);
-    let code = Vec::from_iter(code.map(|text| text.split(" //").next().unwrap_or(text).trim()));
-    let source = code.join("\n");
-    let own = statement(&source, line)?;
-
-    let mut earlier = code[..line].iter().enumerate().rev();
-    let function = earlier.find_map(|(at, text)| Some((at, function_name(text)?)));
-    let (start, name) = function.unwrap_or_default();
-    let is_twin = |at: &usize| {
-        code[*at] == code[line - 1] && statement(&source, at + 1).is_some_and(|it| it == own)
-    };
-    let n_twins = (start..line - 1).filter(is_twin).count();
-    Some(format!("{name} {n_twins} {own}"))
-}
-
-fn function_name(line: &str) -> Option<&str> {
-    let mut words = line.split([' ', '(', '<']).skip_while(|word| *word != "fn");
-    words.nth(1).filter(|_| line.contains("fn "))
-}
-
-/// Returns the parts of a test's printed error that no value changes: its first words, and the names of types and variants.
-fn gist(printed: String) -> String {
-    let is_plain = |char: char| char.is_alphabetic() || char == ' ';
-    let text = printed.trim_start_matches('"');
-    let start = text.split(|char| !is_plain(char)).next();
-    let unquoted = printed.split('"').step_by(2);
-    let names = unquoted.flat_map(|part| part.split(|char: char| !char.is_alphanumeric()));
-    let names = names.filter(|word| word.starts_with(char::is_uppercase));
-    start.into_iter().chain(names).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_comment_is_no_part_of_a_statement() {
-        let source = "// Why.\nqueue // Slow.\n  // Flaky.\n  .pop();";
-        assert_eq!(
-            bare_statement(source, 4).as_deref(),
-            Some(" 0 queue.pop();")
-        );
-    }
-
-    #[test]
-    fn statements_of_one_text_differ_by_their_function_and_their_order() {
-        let source = "fn one() {\n  wait();\n  wait();\n}\npub fn other<T>() {\n  wait();\n}";
-        assert_eq!(
-            [2, 3, 6].map(|line| bare_statement(source, line).unwrap()),
-            ["one 0 wait();", "one 1 wait();", "other 0 wait();"]
-        );
-    }
-
-    #[test]
-    fn errors_differ_by_their_kinds_and_not_by_their_values() {
-        let gist = |text: &str| gist(text.to_owned());
-        assert_eq!(gist("\"wrong order: Ab\""), gist("\"wrong order: Ba\""));
-        assert_ne!(gist("\"wrong order: ab\""), gist("\"too late: ab\""));
-        assert_ne!(
-            gist("Os { code: 2, kind: NotFound }"),
-            gist("Os { code: 17, kind: AlreadyExists }")
-        );
-    }
 }

@@ -7,13 +7,11 @@ use std::collections::BTreeSet;
 
 use super::fingerprints::in_cycle;
 use super::steps::{Row, StepKind};
-use crate::random::mix;
+use crate::failure_text::{EXIT_SEED, statement};
+use crate::hash::hash_of;
 use crate::search::base::places::{Place, Places};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
-
-/// The number of lines that are read of one statement.
-const STATEMENT_LINES_MAX: usize = 12;
 
 /// The identity of a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +26,7 @@ pub(crate) struct Signature {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Kind {
-    Exit = b'x',
+    Exit = EXIT_SEED,
     Signal = b's',
     Cycle = b'c',
     Wait = b'w',
@@ -129,30 +127,8 @@ impl std::fmt::Display for Signature {
     }
 }
 
-pub(super) fn hash_of(seed: u64, text: &str) -> u32 {
-    text.bytes().fold(seed, |hash, byte| mix(hash, byte.into())) as u32
-}
-
 fn statement_at(places: &Places<'_>, (file, line): &Place) -> Option<String> {
     statement(&places.source(file)?, *line as usize)
-}
-
-/// Returns a line without its spaces, from the start of its chain of calls to its closing parenthesis.
-/// A block is left out, because prints may be added to it.
-pub(super) fn statement(source: &str, line: usize) -> Option<String> {
-    let lines = Vec::from_iter(source.lines().map(str::trim));
-    let start = lines
-        .get(..line)?
-        .iter()
-        .rposition(|text| !text.starts_with('.'))?;
-    let mut text = lines[start..line].concat();
-    for next in lines[line..].iter().take(STATEMENT_LINES_MAX) {
-        if text.matches('(').count() <= text.matches(')').count() || text.ends_with(['{', ';']) {
-            break;
-        }
-        text.push_str(next);
-    }
-    Some(text.replace(' ', ""))
 }
 
 /// Returns the words of a message before its first number or path.
@@ -166,20 +142,6 @@ fn fixed_words(message: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_statement_is_read_across_its_lines() {
-        let source =
-            "assert_eq!(\n  a,\n  b\n);\nqueue\n  .pop()\n  .unwrap();\nscope(|s| {\n  log();\n});";
-        assert_eq!(statement(source, 1).as_deref(), Some("assert_eq!(a,b);"));
-        assert_eq!(
-            statement(source, 7).as_deref(),
-            Some("queue.pop().unwrap();")
-        );
-        assert_eq!(statement(source, 8).as_deref(), Some("scope(|s|{"));
-        assert_eq!(statement(source, 0), None);
-        assert_eq!(statement(source, 11), None);
-    }
 
     #[test]
     fn a_damaged_signature_is_refused() {

@@ -1,0 +1,121 @@
+//! The texts by which a failure is known again after edits elsewhere. Tokens and accepted results have their hashes, so they
+//! must not change. The scheduler includes this file.
+
+use super::panic_report::Panic;
+
+/// The number of lines that are read of one statement.
+const STATEMENT_LINES_MAX: usize = 12;
+
+/// The seed of the fingerprints of a failure that ends its process with an exit code.
+pub(crate) const EXIT_SEED: u8 = b'x';
+
+/// Returns the text of a panic's fingerprint. `source` is that of its file, if the file is the user's.
+pub(crate) fn of_panic(panic: &Panic, source: Option<String>) -> String {
+    let code = source.and_then(|source| bare_statement(&source, panic.place.1 as usize));
+    format!(
+        "panic {}",
+        code.unwrap_or_else(|| gist(panic.message.clone()))
+    )
+}
+
+/// Returns a line without its spaces, from the start of its chain of calls to its closing parenthesis.
+/// A block is left out, because prints may be added to it.
+pub(crate) fn statement(source: &str, line: usize) -> Option<String> {
+    let lines = Vec::from_iter(source.lines().map(str::trim));
+    let start = lines
+        .get(..line)?
+        .iter()
+        .rposition(|text| !text.starts_with('.'))?;
+    let mut text = lines[start..line].concat();
+    for next in lines[line..].iter().take(STATEMENT_LINES_MAX) {
+        if text.matches('(').count() <= text.matches(')').count() || text.ends_with(['{', ';']) {
+            break;
+        }
+        text.push_str(next);
+    }
+    Some(text.replace(' ', ""))
+}
+
+/// Returns the statement at a line without its comments, after its function's name and the number of its twins before it
+/// there.
+pub(crate) fn bare_statement(source: &str, line: usize) -> Option<String> {
+    let is_code = |text: &&str| !text.trim_start().starts_with("//");
+    let line = source.lines().take(line).filter(is_code).count();
+    let code = source.lines().filter(is_code);
+    let code = Vec::from_iter(code.map(|text| text.split(" //").next().unwrap_or(text).trim()));
+    let source = code.join("\n");
+    let own = statement(&source, line)?;
+
+    let mut earlier = code[..line].iter().enumerate().rev();
+    let function = earlier.find_map(|(at, text)| Some((at, function_name(text)?)));
+    let (start, name) = function.unwrap_or_default();
+    let is_twin = |at: &usize| {
+        code[*at] == code[line - 1] && statement(&source, at + 1).is_some_and(|it| it == own)
+    };
+    let n_twins = (start..line - 1).filter(is_twin).count();
+    Some(format!("{name} {n_twins} {own}"))
+}
+
+fn function_name(line: &str) -> Option<&str> {
+    let mut words = line.split([' ', '(', '<']).skip_while(|word| *word != "fn");
+    words.nth(1).filter(|_| line.contains("fn "))
+}
+
+/// Returns the parts of a test's printed error that no value changes: its first words, and the names of types and variants.
+pub(crate) fn gist(printed: String) -> String {
+    let is_plain = |char: char| char.is_alphabetic() || char == ' ';
+    let text = printed.trim_start_matches('"');
+    let start = text.split(|char| !is_plain(char)).next();
+    let unquoted = printed.split('"').step_by(2);
+    let names = unquoted.flat_map(|part| part.split(|char: char| !char.is_alphanumeric()));
+    let names = names.filter(|word| word.starts_with(char::is_uppercase));
+    start.into_iter().chain(names).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_statement_is_read_across_its_lines() {
+        let source =
+            "assert_eq!(\n  a,\n  b\n);\nqueue\n  .pop()\n  .unwrap();\nscope(|s| {\n  log();\n});";
+        assert_eq!(statement(source, 1).as_deref(), Some("assert_eq!(a,b);"));
+        assert_eq!(
+            statement(source, 7).as_deref(),
+            Some("queue.pop().unwrap();")
+        );
+        assert_eq!(statement(source, 8).as_deref(), Some("scope(|s|{"));
+        assert_eq!(statement(source, 0), None);
+        assert_eq!(statement(source, 11), None);
+    }
+
+    #[test]
+    fn a_comment_is_no_part_of_a_statement() {
+        let source = "// Why.\nqueue // Slow.\n  // Flaky.\n  .pop();";
+        assert_eq!(
+            bare_statement(source, 4).as_deref(),
+            Some(" 0 queue.pop();")
+        );
+    }
+
+    #[test]
+    fn statements_of_one_text_differ_by_their_function_and_their_order() {
+        let source = "fn one() {\n  wait();\n  wait();\n}\npub fn other<T>() {\n  wait();\n}";
+        assert_eq!(
+            [2, 3, 6].map(|line| bare_statement(source, line).unwrap()),
+            ["one 0 wait();", "one 1 wait();", "other 0 wait();"]
+        );
+    }
+
+    #[test]
+    fn errors_differ_by_their_kinds_and_not_by_their_values() {
+        let gist = |text: &str| gist(text.to_owned());
+        assert_eq!(gist("\"wrong order: Ab\""), gist("\"wrong order: Ba\""));
+        assert_ne!(gist("\"wrong order: ab\""), gist("\"too late: ab\""));
+        assert_ne!(
+            gist("Os { code: 2, kind: NotFound }"),
+            gist("Os { code: 17, kind: AlreadyExists }")
+        );
+    }
+}

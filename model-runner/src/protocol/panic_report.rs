@@ -1,0 +1,68 @@
+//! The failures that `std` and libtest print. The scheduler includes this file.
+
+/// The words that introduce the place of a panic.
+pub(crate) const PANIC: &str = " panicked at ";
+/// The way in which `std` prints the error of a poisoned lock.
+const POISONED: &str = "PoisonError {";
+/// The prefixes of the lines that follow the message of a panic.
+const AFTER_PANIC: [&str; 5] = [
+    "note: run with",
+    "stack backtrace:",
+    "thread '",
+    "FAILED",
+    "Error: ",
+];
+
+/// A printed panic.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Panic {
+    pub(crate) message: String,
+    /// The file and the line.
+    pub(crate) place: (String, u32),
+}
+
+impl Panic {
+    /// Reads the text that follows [`PANIC`].
+    pub(crate) fn parse(report: &str) -> Option<Panic> {
+        let (place, rest) = report.split_once(":\n")?;
+        let (place, _column) = place.rsplit_once(':')?;
+        let (file, line) = place.rsplit_once(':')?;
+        let text = Vec::from_iter(rest.lines().take_while(|line| {
+            !is_result_line(line) && !AFTER_PANIC.iter().any(|start| line.starts_with(start))
+        }));
+        Some(Panic {
+            message: text.join("\n").trim_end().to_owned(),
+            place: (file.to_owned(), line.parse().ok()?),
+        })
+    }
+
+    /// Returns the line that has the error, if it unwraps one.
+    pub(crate) fn first_line(&self) -> &str {
+        self.message.lines().next().unwrap_or_default()
+    }
+
+    /// Returns `true` if it unwraps the error of a poisoned lock, and so only follows another panic.
+    pub(crate) fn is_at_poison(&self) -> bool {
+        self.first_line().contains(POISONED)
+    }
+
+    /// Returns the place as `std` prints it before the column.
+    pub(crate) fn printed_line(&self) -> String {
+        let (file, line) = &self.place;
+        format!("{file}:{line}:")
+    }
+}
+
+/// Returns `true` for the line that libtest prints when one of several parallel tests has ended.
+pub(crate) fn is_result_line(line: &str) -> bool {
+    line.starts_with("test ") && (line.ends_with(" ... ok") || line.ends_with(" ... FAILED"))
+}
+
+/// Returns the error that `Termination::report` has printed for the test function.
+pub(crate) fn returned_error(output: &str) -> Option<&str> {
+    let (before, rest) = output.rsplit_once("Error: ")?;
+    let begins_line = before.is_empty() || before.ends_with('\n') || before.ends_with("... ");
+    rest.lines()
+        .next()
+        .filter(|_| begins_line && !rest.contains(PANIC))
+}
