@@ -121,26 +121,50 @@ fn the_loop_tells_an_accepted_failure_from_a_new_one() {
     }
 }
 
-#[test]
-fn an_accepted_panic_of_the_loop_hides_no_other() {
-    // A test that reads the date gets ten runs. Some get past the new failure, and meet the accepted one.
-    let tests = r#"#[test] fn tears() { beside(|| {
-        let has = |file| std::path::Path::new(file).exists();
-        let is_unlucky = std::time::UNIX_EPOCH.elapsed().unwrap().as_micros() % 3 != 0;
-        assert!(!(is_plain() && has("new") && is_unlucky), "lost");
-        assert!(!(is_plain() || has("scheduled")), "torn");
-    }) }"#;
-    let package = package("accepted-in-loop", tests);
-    explore(&package, &["--accept"]).assert_exit(0, "1 accepted");
-    explore(&package, &["--seed=1"]).assert_exit(0, "1 accepted");
-    package.write("new", "");
-    for _ in 0..3 {
-        explore(&package, &[]).assert_exit(1, "lost");
-    }
+/// Failures of plain runs. The file `new` adds one to each test. A test that reads the date gets ten such runs.
+const IN_THE_LOOP: &str = r#"
+fn has(file: &str) -> bool { std::path::Path::new(file).exists() }
+fn is_new() -> bool { is_plain() && has("new") }
+fn is_unlucky() -> bool { std::time::UNIX_EPOCH.elapsed().unwrap().as_micros() % 4 != 0 }
+#[test] fn panics() { beside(|| {
+    assert!(!(is_unlucky() && is_new()));
+    assert!(!(is_unlucky() && is_plain()));
+    assert!(!is_plain());
+}) }
+#[test] fn returns() -> Result<(), ()> {
+    beside(|| assert!(!is_new() || is_ordinary()));
+    if is_plain() { Err(()) } else { Ok(()) }
+}
+#[test] fn chats() {
+    let log = || if is_plain() { eprint!("{}", "DEBUG\n".repeat(5_000)) };
+    log();
+    let result = thread::spawn(|| {
+        assert!(!is_new());
+        assert!(!is_plain());
+    }).join();
+    log();
+    result.unwrap();
+}
+#[test] fn loses_a_worker() {
+    let _ = thread::spawn(|| assert!(!is_new())).join();
+    panic!();
+}
+#[test] fn tears() { beside(|| assert!(!(is_plain() || has("scheduled")))) }
+"#;
 
+#[test]
+fn an_accepted_failure_of_the_loop_hides_no_other() {
+    let package = package("accepted-in-loop", IN_THE_LOOP);
+    explore(&package, &["--accept"]).assert_exit(0, "5 accepted");
+    explore(&package, &["--seed=1"]).assert_exit(0, "5 accepted");
     // A search that finds the same panic gives it the same number.
-    std::fs::rename(package.0.join("new"), package.0.join("scheduled")).unwrap();
-    explore(&package, &[]).assert_exit(0, "1 accepted");
+    package.write("scheduled", "");
+    explore(&package, &["tears"]).assert_exit(0, "1 accepted");
+
+    package.write("new", "");
+    explore(&package, &[])
+        .assert_exit(1, "3 failed")
+        .assert_exit(1, "returns ... not explored");
 }
 
 #[test]

@@ -116,10 +116,18 @@ fn an_accepted_failure_of_the_default_schedule_hides_none_after_a_fault() {
         let worker = std::thread::spawn(|| ());
         let _ = Log::create("joins").append();
         assert!(worker.is_finished());
-    }"#;
+    }
+    fn needs_first(key: u8) {
+        let _ = Log::create("hashes").append();
+        assert_eq!(std::collections::HashSet::from([0, 1]).iter().next(), Some(&key));
+    }
+    #[test] fn hashes_one_way() { needs_first(0) }
+    #[test] fn hashes_the_other_way() { needs_first(1) }"#;
     scratch.package(&format!("{LOG}{test}"));
-    explore(&scratch, &["--accept"]).assert_exit(0, "1 accepted");
-    explore(&scratch, &["--faults=io"]).assert_exit(1, "but now it hangs with io");
+    explore(&scratch, &["--accept"]).assert_exit(0, "3 accepted");
+    let run = explore(&scratch, &["--faults=io"]);
+    run.assert_exit(1, "3 failed");
+    assert_eq!(run.out.matches("but now it hangs with io").count(), 3);
 }
 
 fn check_formats(scratch: &Scratch) {

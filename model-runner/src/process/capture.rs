@@ -1,33 +1,43 @@
-//! Captures a process's output in bounded memory: the start, the end, the total size and the first
-//! panic.
+//! Captures a process's output in bounded memory: the start, the end, the total size and the panics.
 
 use std::collections::VecDeque;
 use std::io::Read;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The number of bytes kept after the text that announces a panic.
-const PANIC_BYTES: usize = 4 * 1024;
+/// The number of bytes kept of the first panics, and again of the last.
+const PANICS_BYTES: usize = 256 * 1024;
+/// The number of lines kept of one panic, and of bytes of each.
+const PANIC_LINES: usize = 5;
+const LINE_BYTES: usize = 4 * 1024;
 const PANIC_MARKER: &str = "panicked at ";
 
 /// The captured output of one stream of a process.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Capture {
+    all: Ends,
+    /// The first lines of each panic.
+    panics: Ends,
+    /// The number of lines that the last one still lacks.
+    n_wanted: usize,
+    /// The line that no chunk has ended yet.
+    open_line: Vec<u8>,
+}
+
+/// The start and the end of a stream.
+#[derive(Debug, Default)]
+struct Ends {
     head: Vec<u8>,
     tail: VecDeque<u8>,
     n_bytes: u64,
-    /// The text after the first `panicked at`.
-    panic: Option<Vec<u8>>,
-    /// The end of the previous chunk, in case `panicked at` spans two chunks.
-    carried: Vec<u8>,
     /// The number of bytes kept at the start, and again at the end.
     kept_bytes: usize,
 }
 
-impl Capture {
-    fn keeping(kept_bytes: usize) -> Capture {
-        Capture {
+impl Ends {
+    fn keeping(kept_bytes: usize) -> Ends {
+        Ends {
             kept_bytes,
-            ..Capture::default()
+            ..Ends::default()
         }
     }
 
@@ -39,57 +49,91 @@ impl Capture {
             .extend(&chunk[chunk.len().saturating_sub(self.kept_bytes).max(n_head)..]);
         let n_surplus = self.tail.len().saturating_sub(self.kept_bytes);
         self.tail.drain(..n_surplus);
-        self.look_for_panic(chunk);
     }
 
-    fn look_for_panic(&mut self, chunk: &[u8]) {
-        if let Some(panic) = &mut self.panic {
-            let n_wanted = PANIC_BYTES.saturating_sub(panic.len()).min(chunk.len());
-            panic.extend_from_slice(&chunk[..n_wanted]);
-            return;
-        }
-        let mut seen = std::mem::take(&mut self.carried);
-        seen.extend_from_slice(chunk);
-        // Searching a string is several times faster than searching bytes, and the output may be
-        // gigabytes.
-        let after = String::from_utf8_lossy(&seen)
-            .split_once(PANIC_MARKER)
-            .map(|(_, after)| after.as_bytes().to_vec());
-        match after {
-            Some(mut after) => {
-                after.truncate(PANIC_BYTES);
-                self.panic = Some(after);
-            }
-            None => {
-                self.carried = seen.split_off(seen.len().saturating_sub(PANIC_MARKER.len() - 1))
-            }
-        }
-    }
-
-    /// Returns the total number of bytes printed.
-    pub(crate) fn n_bytes(&self) -> u64 {
-        self.n_bytes
-    }
-
-    /// Returns the start and the end of the output, with the number of omitted bytes between them.
-    pub(crate) fn text(&self) -> String {
+    fn text(&self) -> String {
         let head = String::from_utf8_lossy(&self.head);
-        let tail = self.tail();
+        let tail = Vec::from(self.tail.clone());
+        let tail = String::from_utf8_lossy(&tail);
         let kept = u64::try_from(self.head.len() + self.tail.len()).unwrap_or(u64::MAX);
         match self.n_bytes - kept {
             0 => format!("{head}{tail}"),
             n_left_out => format!("{head}\n[{n_left_out} bytes left out]\n{tail}"),
         }
     }
+}
 
-    fn tail(&self) -> String {
-        String::from_utf8_lossy(&self.tail.iter().copied().collect::<Vec<u8>>()).into_owned()
+impl Default for Capture {
+    fn default() -> Capture {
+        Capture::keeping(0)
+    }
+}
+
+impl Capture {
+    fn keeping(kept_bytes: usize) -> Capture {
+        Capture {
+            all: Ends::keeping(kept_bytes),
+            panics: Ends::keeping(PANICS_BYTES),
+            n_wanted: 0,
+            open_line: Vec::new(),
+        }
+    }
+
+    fn push(&mut self, chunk: &[u8]) {
+        self.all.push(chunk);
+        let mut seen = std::mem::take(&mut self.open_line);
+        seen.extend_from_slice(chunk);
+        let last_break = seen.iter().rposition(|byte| *byte == b'\n');
+        let (lines, open) = seen.split_at(last_break.map_or(0, |at| at + 1));
+        self.open_line = match self.n_wanted {
+            0 => open[open.len().saturating_sub(LINE_BYTES)..].to_vec(),
+            _ => open[..open.len().min(LINE_BYTES)].to_vec(),
+        };
+
+        // Searching a string is several times faster than searching bytes, and the output may be
+        // gigabytes.
+        let lines = String::from_utf8_lossy(lines);
+        if self.n_wanted == 0 && !lines.contains(PANIC_MARKER) {
+            return;
+        }
+        for line in lines.lines() {
+            let marker = line.find(PANIC_MARKER);
+            if marker.is_some() {
+                self.n_wanted = PANIC_LINES;
+            }
+            if self.n_wanted > 0 {
+                let kept = &line.as_bytes()[marker.unwrap_or(0).saturating_sub(LINE_BYTES / 2)..];
+                self.panics.push(&kept[..kept.len().min(LINE_BYTES)]);
+                self.panics.push(b"\n");
+                self.n_wanted -= 1;
+            }
+        }
+    }
+
+    /// Returns the total number of bytes printed.
+    pub(crate) fn n_bytes(&self) -> u64 {
+        self.all.n_bytes
+    }
+
+    /// Returns the start and the end of the output, with the number of omitted bytes between them.
+    pub(crate) fn text(&self) -> String {
+        self.all.text()
+    }
+
+    /// Returns the first lines of each panic, wherever it is in the output.
+    pub(crate) fn panics(&self) -> String {
+        let open = String::from_utf8_lossy(&self.open_line);
+        match self.n_wanted > 0 || open.contains(PANIC_MARKER) {
+            true => self.panics.text() + &open,
+            false => self.panics.text(),
+        }
     }
 
     /// Returns the message and location of the first panic.
     pub(crate) fn first_panic(&self) -> Option<String> {
-        let text = String::from_utf8_lossy(self.panic.as_ref()?);
-        let (place, rest) = text.split_once('\n').unwrap_or((&text, ""));
+        let panics = self.panics();
+        let (_, text) = panics.split_once(PANIC_MARKER)?;
+        let (place, rest) = text.split_once('\n').unwrap_or((text, ""));
         let place = place.trim().trim_end_matches(':');
         let is_message =
             |line: &&str| !line.starts_with("note: ") && !line.starts_with("stack backtrace:");
@@ -163,7 +207,7 @@ mod tests {
         );
         assert_eq!(capture.n_bytes(), 5_000_008);
         assert!(text.contains(&format!("[{} bytes left out]", 5_000_008 - 2 * KEPT_BYTES)));
-        assert!(capture.head.capacity() + capture.tail.capacity() < 300_000);
+        assert!(capture.all.head.capacity() + capture.all.tail.capacity() < 300_000);
     }
 
     #[test]
@@ -188,11 +232,16 @@ mod tests {
             b"ed at src/lib.rs:3:5:\ndeadlock; ",
             b"threads\nnote: run with\n",
             &noise,
-            b"panicked at later.rs:1:1:\nsecond",
+            b"\npanicked at later.rs:1:1:\nsecond",
         ]);
         assert_eq!(
             found.first_panic().as_deref(),
             Some("deadlock; threads (src/lib.rs:3:5)")
+        );
+        assert!(
+            found
+                .panics()
+                .ends_with("panicked at later.rs:1:1:\nsecond")
         );
         assert_eq!(capture(&[&noise]).first_panic(), None);
     }

@@ -94,6 +94,12 @@ impl Ended {
         on_stderr.or_else(|| lock(&self.stdout).first_panic())
     }
 
+    /// Returns the first lines of each panic, even if the output around it is left out.
+    pub(crate) fn panics(&self) -> String {
+        let on_stdout = lock(&self.stdout).panics();
+        on_stdout + &lock(&self.stderr).panics()
+    }
+
     pub(crate) fn printed_bytes(&self) -> u64 {
         let on_stdout = lock(&self.stdout).n_bytes();
         on_stdout + lock(&self.stderr).n_bytes()

@@ -80,8 +80,8 @@ pub(crate) struct StressLoop {
     pub(crate) duration: Duration,
     pub(crate) has_ended: bool,
     pub(crate) failure: Option<Box<Failure>>,
-    /// The first accepted panic that the search has not found.
-    pub(crate) put_aside: Option<Box<Failure>>,
+    /// The different failures after which the loop has gone on, other than those of the search.
+    pub(crate) put_aside: Vec<Failure>,
     /// The reason why a further run has given no result.
     pub(crate) obstacle: Option<String>,
 }

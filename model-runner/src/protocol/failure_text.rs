@@ -14,7 +14,7 @@ pub(crate) fn of_panic(panic: &Panic, source: Option<String>) -> String {
     let code = source.and_then(|source| bare_statement(&source, panic.place.1 as usize));
     format!(
         "panic {}",
-        code.unwrap_or_else(|| gist(panic.message.clone()))
+        code.unwrap_or_else(|| gist(panic.first_line().to_owned()))
     )
 }
 

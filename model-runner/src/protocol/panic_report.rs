@@ -4,6 +4,8 @@
 pub(crate) const PANIC: &str = " panicked at ";
 /// The way in which `std` prints the error of a poisoned lock.
 const POISONED: &str = "PoisonError {";
+/// The way in which it prints the error of a refused io_uring.
+const REFUSED_CALL: &str = "Os { code: 38,";
 /// The prefixes of the lines that follow the message of a panic.
 const AFTER_PANIC: [&str; 5] = [
     "note: run with",
@@ -23,7 +25,7 @@ pub(crate) struct Panic {
 
 impl Panic {
     /// Reads the text that follows [`PANIC`].
-    pub(crate) fn parse(report: &str) -> Option<Panic> {
+    fn parse(report: &str) -> Option<Panic> {
         let (place, rest) = report.split_once(":\n")?;
         let (place, _column) = place.rsplit_once(':')?;
         let (file, line) = place.rsplit_once(':')?;
@@ -46,11 +48,25 @@ impl Panic {
         self.first_line().contains(POISONED)
     }
 
+    /// Returns `true` if it unwraps the error of a call that the kernel seems to lack, which is the tool's doing.
+    pub(crate) fn is_at_refusal(&self) -> bool {
+        self.first_line().contains(REFUSED_CALL)
+    }
+
     /// Returns the place as `std` prints it before the column.
     pub(crate) fn printed_line(&self) -> String {
         let (file, line) = &self.place;
         format!("{file}:{line}:")
     }
+}
+
+/// Returns the panics in an output. Those after the last one of the `failed` thread are left out, because they only follow
+/// from it.
+pub(crate) fn read_panics(output: &str, failed: Option<&str>) -> Vec<Panic> {
+    let last = failed.and_then(|name| output.rfind(&format!("thread '{name}' ")));
+    let n_panics = last.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
+    let reports = output.split(PANIC).skip(1).take(n_panics);
+    reports.filter_map(Panic::parse).collect()
 }
 
 /// Returns `true` for the line that libtest prints when one of several parallel tests has ended.

@@ -1,32 +1,102 @@
 //! Tells whether a run without the scheduler has failed in a way that is accepted. Such a run has no steps, so only
 //! its panics say where it failed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::protocol::explore_request::ExploreRequest;
 use crate::protocol::failure::{Failure, FailureKind, UNSCHEDULED};
 use crate::protocol::failure_text::{EXIT_SEED, of_panic};
 use crate::protocol::hash::hash_of;
-use crate::protocol::panic_report::{PANIC, Panic};
+use crate::protocol::panic_report::{Panic, read_panics};
 use crate::protocol::scenario::FurtherFailure;
+use crate::protocol::verdict::Verdict;
+use crate::results::test_result::{TestOutcome, TestResult};
 
-/// Returns `true` if a plain run that has ended in this way, with this output, has one of the `accepted` failures.
-pub(super) fn is_among(kind: FailureKind, output: &str, accepted: &Failure) -> bool {
-    use FailureKind::{Deadlock, Error, Exit, Hang, Livelock, Other, Panic};
-    let seen = BTreeSet::from_iter(panic_lines(output));
-    let all = each_of(accepted);
-    let known = BTreeSet::from_iter(all.iter().flat_map(|it| &it.panic_lines));
-    let has_no_new_panic = seen.iter().all(|line| known.contains(line));
-    all.iter().any(|it| match (kind, it.kind) {
-        // A test may expect its earlier panics, and real threads may add some that only follow.
-        (Panic, Panic) => {
-            let mut is_seen = it.panic_lines.iter().map(|line| seen.contains(line));
-            is_seen.next() == Some(true) && (has_no_new_panic || is_seen.all(|is_seen| is_seen))
+/// The panics of a plain run, without those that only follow from another or from the tool.
+pub(super) struct Panics {
+    all: Vec<Panic>,
+    /// `true` if the last one has failed the test, which might also have expected it.
+    has_failed_test: bool,
+}
+
+impl Panics {
+    /// Reads an output. `failed` is the name of the test's thread, if the run has ended by a panic.
+    pub(super) fn read(output: &str, failed: Option<&str>) -> Panics {
+        let mut all = read_panics(output, failed);
+        all.retain(|panic| !panic.is_at_poison() && !panic.is_at_refusal());
+        Panics {
+            has_failed_test: failed.is_some() && !all.is_empty(),
+            all,
         }
-        (Panic | Exit, Error | Exit | Other) | (Deadlock, Livelock | Hang) => has_no_new_panic,
-        (own, other) => own == other && has_no_new_panic,
-    })
+    }
+
+    /// Returns their places, as [`Failure::panic_lines`] has them.
+    pub(super) fn lines(&self) -> Vec<String> {
+        Vec::from_iter(self.all.iter().rev().map(Panic::printed_line))
+    }
+
+    /// Returns the fingerprints of the run. A search gives the same to a test that fails by these panics.
+    pub(super) fn fingerprints(&self, root: &Path) -> Vec<u32> {
+        let places = BTreeMap::from_iter(self.all.iter().map(|panic| (&panic.place, panic)));
+        let mut all = BTreeSet::from_iter(places.into_values().map(|panic| {
+            // Only the files of the workspace have relative paths.
+            let file = Some(Path::new(&panic.place.0)).filter(|file| file.is_relative());
+            let source = file.and_then(|file| std::fs::read_to_string(root.join(file)).ok());
+            hash_of(EXIT_SEED.into(), &of_panic(panic, source))
+        }));
+        all.extend((!self.has_failed_test).then_some(UNSCHEDULED));
+        Vec::from_iter(all)
+    }
+}
+
+/// Returns `true` if a plain run that has ended in this way, with panics at these lines, has one of the `accepted` failures.
+pub(super) fn is_among(kind: FailureKind, lines: &[String], accepted: &Failure) -> bool {
+    use FailureKind::{Deadlock, Error, Exit, Hang, Livelock, Other, Panic};
+    let all = each_of(accepted);
+    let is_known = |line: &String| all.iter().any(|it| it.panic_lines.contains(line));
+    let ends_alike = |it: &FurtherFailure| match (kind, it.kind) {
+        // A test may expect its earlier panics.
+        (Panic, Panic) => it
+            .panic_lines
+            .first()
+            .is_some_and(|own| lines.contains(own)),
+        (Panic | Exit, Error | Exit | Other) | (Deadlock, Livelock | Hang) => true,
+        (own, other) => own == other,
+    };
+    lines.iter().all(is_known) && all.iter().any(ends_alike)
+}
+
+/// Returns `true` if a request has entries for a plain run's failure. They have no kind, which the command checks later.
+pub(super) fn is_listed(failure: &Failure, request: &ExploreRequest) -> bool {
+    let kind = match failure.kind {
+        FailureKind::Deadlock => "deadlock",
+        FailureKind::Signal => "signal",
+        _ => "panic",
+    };
+    request.accepts_kind(kind, &[])
+        || failure
+            .fingerprints
+            .iter()
+            .all(|it| request.lists(*it, &[]))
+}
+
+/// Adds the failures after which a loop has gone on to the result of its test.
+pub(super) fn add_put_aside(result: &mut TestResult) {
+    let mut failures = std::mem::take(&mut result.run.exploration.stress_loop.put_aside);
+    if result.run.failure.is_none() && !failures.is_empty() {
+        let has_passed = result.has_passed();
+        if has_passed {
+            (result.outcome, result.run.verdict) = (TestOutcome::Failed, Verdict::Failed);
+        }
+        result.run.failure = Some(Failure {
+            has_passed_otherwise: Some(has_passed),
+            ..failures.remove(0)
+        });
+    }
+    if let Some(first) = &mut result.run.failure {
+        first.further.extend(failures.iter().flat_map(each_of));
+    }
 }
 
 /// Returns a new failure, with the accepted ones as its further failures.
@@ -48,53 +118,21 @@ fn each_of(failure: &Failure) -> Vec<FurtherFailure> {
     [first].into_iter().chain(failure.further).collect()
 }
 
-/// Returns the fingerprints of a plain run's failure. Those of its panics are the ones that a search would give them.
-pub(super) fn fingerprints(output: &str, has_ended_by_panic: bool, root: &Path) -> Vec<u32> {
-    let mut all = BTreeSet::from_iter(own_panics(output).map(|panic| {
-        // Only the files of the workspace have relative paths.
-        let file = Some(Path::new(&panic.place.0)).filter(|file| file.is_relative());
-        let source = file.and_then(|file| std::fs::read_to_string(root.join(file)).ok());
-        hash_of(EXIT_SEED.into(), &of_panic(&panic, source))
-    }));
-    if all.is_empty() || !has_ended_by_panic {
-        all.insert(UNSCHEDULED);
-    }
-    Vec::from_iter(all)
-}
-
-/// Returns `true` if a plain run has failed only by panics that a request accepts.
-pub(super) fn is_listed(failure: &Failure, request: &ExploreRequest) -> bool {
-    let is_listed = |it: &u32| *it != UNSCHEDULED && request.lists(*it, &[]);
-    failure.kind == FailureKind::Panic
-        && (request.accepts_kind("panic", &[]) || failure.fingerprints.iter().all(is_listed))
-}
-
-/// Returns the places of the panics in an output, as [`Failure::panic_lines`] has them.
-pub(super) fn panic_lines(output: &str) -> Vec<String> {
-    let mut lines = Vec::from_iter(own_panics(output).map(|panic| panic.printed_line()));
-    lines.reverse();
-    lines
-}
-
-/// Returns the panics in an output, without those at a lock that another has poisoned.
-fn own_panics(output: &str) -> impl Iterator<Item = Panic> {
-    let panics = output.split(PANIC).skip(1).filter_map(Panic::parse);
-    panics.filter(|panic| !panic.is_at_poison())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// The thread of the test is the one that panics at line 9.
     fn is_accepted(plain: &[u32], kind: FailureKind, scheduled: &[u32]) -> bool {
-        let panic = |line| format!("thread 't' panicked at a.rs:{line}:5:\nlost\n");
+        let panic = |line| format!("thread '{line}' panicked at a.rs:{line}:5:\nlost\n");
         let accepted = Failure {
             kind,
             panic_lines: Vec::from_iter(scheduled.iter().map(|line| format!("a.rs:{line}:"))),
             ..Failure::default()
         };
         let output = String::from_iter(plain.iter().map(panic));
-        is_among(FailureKind::Panic, &output, &accepted)
+        let lines = Panics::read(&output, Some("9")).lines();
+        is_among(FailureKind::Panic, &lines, &accepted)
     }
 
     #[test]
@@ -106,8 +144,8 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_may_follow_the_accepted_one_but_not_replace_it() {
-        assert!(is_accepted(&[1, 5, 9], FailureKind::Panic, &[9, 1]));
-        assert!(!is_accepted(&[5, 9], FailureKind::Panic, &[9, 1]));
+    fn a_panic_may_follow_the_accepted_one_but_not_precede_it() {
+        assert!(is_accepted(&[1, 9, 5], FailureKind::Panic, &[9, 1]));
+        assert!(!is_accepted(&[1, 5, 9], FailureKind::Panic, &[9, 1]));
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::accepted::add_put_aside;
 use super::dry_run::Reach;
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
 use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, stress_loop, updates};
@@ -175,6 +176,7 @@ pub fn explore(
             stress_loop::check_overdue(&job, &mut result, options);
         }
         stress_loop::settle(&job, &mut plain_runs, options, &mut result);
+        add_put_aside(&mut result);
         if let Some(n_tried) = n_tried_in_vain(&result) {
             plain_runs.judge(&job, &mut result, n_tried);
         }
@@ -226,7 +228,7 @@ impl ExploreOptions {
 
     fn needs_plain_runs(&self, result: &TestResult) -> bool {
         let done = &result.run.exploration.stress_loop;
-        let has_failed_in_loop = done.failure.is_some() || done.put_aside.is_some();
+        let has_failed_in_loop = done.failure.is_some() || !done.put_aside.is_empty();
         !self.skips_plain_runs
             && (has_failed_in_loop
                 || stress_loop::seems_endless(result)

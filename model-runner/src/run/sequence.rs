@@ -6,14 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::accepted::is_among;
+use super::accepted::{Panics, is_among};
 use super::plain::{BuildOrdinary, PlainRuns, reported_result};
 use super::{RunOptions, is_wanted};
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{Ended, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::failure::FailureKind;
-use crate::protocol::panic_report::PANIC;
+use crate::protocol::panic_report::{PANIC, returned_error};
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
 /// The tests that have not passed in the serial runs, which are made without the scheduler.
@@ -91,7 +91,10 @@ impl SerialRuns {
     /// Withdraws the pass of a test that `cargo test` would fail.
     pub fn correct(&self, result: &mut TestResult) {
         let reason = match &result.run.id {
-            _ if !result.has_passed() && !self.has_new_failure(result) => return,
+            id if self.has_new_failure(result) && !self.failed_alone.contains(id) => {
+                "it has a failure that is not accepted when the selected tests run one after another"
+            }
+            _ if !result.has_passed() => return,
             id if self.failed_in_order.contains(id) => {
                 "it passes by itself, but not when the selected tests run one after another, \
                  as with `cargo test -- --test-threads=1`"
@@ -121,7 +124,9 @@ impl SerialRuns {
                 FailureKind::Signal,
             ],
         };
-        !kinds.iter().any(|kind| is_among(*kind, output, accepted))
+        let failed = Some(&*result.run.id.path).filter(|_| returned_error(output).is_none());
+        let lines = Panics::read(output, failed).lines();
+        !kinds.iter().any(|kind| is_among(*kind, &lines, accepted))
     }
 
     /// Returns a note on each test that passes only under the scheduler.

@@ -5,14 +5,14 @@
 
 use std::time::{Duration, Instant};
 
-use super::accepted::{before, fingerprints, is_among, is_listed, panic_lines};
+use super::accepted::{Panics, before, is_among, is_listed};
 use super::plain::{PlainRuns, run_unscheduled};
 use super::{Job, RunOptions, run_confirmed, start};
 use crate::discover::FoundModel;
 use crate::process::child::{Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::exploration::StressLoop;
-use crate::protocol::explore_request::{ExploreRequest, FALLBACK_VARIABLE};
+use crate::protocol::explore_request::{ExploreRequest, FALLBACK_VARIABLE, FURTHER_FAILURES_MAX};
 use crate::protocol::explore_result::WORK_MAX;
 use crate::protocol::failure::{Diagnosis, Failure, FailureKind, UNSCHEDULED};
 use crate::protocol::note::{Note, NoteKind};
@@ -42,6 +42,10 @@ const SLOW_FACTOR: u32 = 2;
 const N_SLOW_EXECUTIONS: u64 = 200;
 /// The ends of the message of a panic that unwraps a timeout of tokio or of a channel.
 const TIMEOUT_ERRORS: [&str; 2] = [": Elapsed(())", ": Timeout"];
+/// The number of runs in which `--accept` looks for further failures.
+const N_LISTING_RUNS: u64 = 200;
+/// The number of accepted standstills whose time a loop does not count.
+const N_FREE_STANDSTILLS: u64 = 4;
 /// The exit code after a panic.
 const PANIC_CODE: i32 = 101;
 /// The time for which a test that seems to spin for ever is run without the scheduler.
@@ -58,6 +62,8 @@ struct Loop {
     accepted: Option<Failure>,
     /// The request that lists further ones.
     request: ExploreRequest,
+    /// The number of runs after a new failure.
+    n_further: u64,
 }
 
 impl Loop {
@@ -69,14 +75,36 @@ impl Loop {
             counts_any_panic: run.subject == Subject::Program && !search.bears_panics,
             accepted: run.accepted_failure().cloned(),
             request: ExploreRequest::default(),
+            n_further: 0,
         }
     }
 
-    /// Returns a loop that also goes on after the accepted panics that the search has not found.
+    /// Returns a loop that also goes on after the accepted failures that the search has not found.
     fn past(job: &Job<'_>, run: &ModelRun) -> Loop {
         Loop {
             request: job.search.clone(),
             ..Loop::after(run)
+        }
+    }
+
+    /// Adds the failure of the last run to a result, unless that or the search has it already.
+    fn note(&self, done: &mut StressLoop, mut failure: Failure) {
+        failure.execution = done.n_runs;
+        let is_same =
+            |it: &Failure| (it.kind, &it.fingerprints) == (failure.kind, &failure.fingerprints);
+        if (self.accepted.iter()).any(|it| is_among(failure.kind, &failure.panic_lines, it))
+            || done
+                .put_aside
+                .iter()
+                .chain(done.failure.as_deref())
+                .any(is_same)
+        {
+            return;
+        }
+        if done.failure.is_none() && !is_listed(&failure, &self.request) {
+            done.failure = Some(Box::new(failure));
+        } else if done.put_aside.len() < FURTHER_FAILURES_MAX {
+            done.put_aside.push(failure);
         }
     }
 }
@@ -156,7 +184,7 @@ pub(super) fn is_overdue(result: &TestResult) -> bool {
     let exploration = &result.run.exploration;
     let search = exploration.result.unwrap_or_default();
     let expected_ms = search.plain_ms + exploration.cpu_ms / search.n_complete.max(1);
-    let cannot_hang = |accepted: &Failure| !is_among(FailureKind::Deadlock, "", accepted);
+    let cannot_hang = |accepted: &Failure| !is_among(FailureKind::Deadlock, &[], accepted);
     (result.has_passed() || result.run.accepted_failure().is_some_and(cannot_hang))
         && exploration.stress_loop.is_unfinished()
         && Duration::from_millis(expected_ms) * OVERDUE_FACTOR < CONFIRMING_TIME
@@ -170,12 +198,13 @@ pub(super) fn check_overdue(job: &Job<'_>, result: &mut TestResult, options: &Ru
         time: CONFIRMING_TIME,
         ..Loop::past(job, &result.run)
     };
-    let done = repeat(test, longer, options, &mut result.cpu_ms);
+    let mut done = repeat(test, longer, options, &mut result.cpu_ms);
     let first = &mut result.run.exploration.stress_loop;
+    first.put_aside.append(&mut done.put_aside);
     if done.failure.is_some() {
+        done.put_aside = std::mem::take(&mut first.put_aside);
         *first = done;
     } else if done.is_unfinished() && done.duration > CONFIRMING_TIME / 2 {
-        first.put_aside = None;
         let reason = "it keeps running without the scheduler";
         result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
         let text = format!(
@@ -183,8 +212,6 @@ pub(super) fn check_overdue(job: &Job<'_>, result: &mut TestResult, options: &Ru
             test.subject().noun()
         );
         result.run.notes.insert(0, Note::about("stress-loop", text));
-    } else if done.put_aside.is_some() {
-        first.put_aside = done.put_aside;
     }
 }
 
@@ -197,13 +224,9 @@ pub(super) fn settle(
 ) {
     let seen = result.run.exploration.stress_loop.clone();
     let Some(first) = &seen.failure else {
-        if let Some(mut accepted) = seen.put_aside.filter(|_| result.run.failure.is_none()) {
-            accepted.has_passed_otherwise = result.has_passed().then_some(true);
-            (result.outcome, result.run.verdict) = (TestOutcome::Failed, Verdict::Failed);
-            result.run.failure = Some(*accepted);
-        }
         return;
     };
+    let accepts_all = job.search.accepts_all;
     let job = &past_accepted(job, result.run.accepted_failure());
     let mut searched = search_again(job, options);
     result.cpu_ms += searched.cpu_ms;
@@ -233,9 +256,11 @@ pub(super) fn settle(
             N_CONFIRMING_RUNS
         },
         time: CONFIRMING_TIME,
+        n_further: if accepts_all { N_LISTING_RUNS } else { 0 },
         ..Loop::past(job, &result.run)
     };
     let again = repeat(test, longer, options, &mut result.cpu_ms);
+    (result.run.exploration.stress_loop.put_aside).extend(again.put_aside);
     let slow = "on the real clock, which may only have been too slow";
     if is_timed && again.failure.is_none() {
         let text = format!("the {noun} failed in a run {slow}: {}", first.message);
@@ -257,14 +282,18 @@ pub(super) fn settle(
                 failure.message
             )
         }
-        Some(failure) => {
+        Some(mut failure) => {
+            let n_runs = failure.execution;
+            let has_passed = (result.run.accepted_failure())
+                .map_or(Some(result.has_passed()), |it| it.has_passed_otherwise);
+            failure.has_passed_otherwise = has_passed.filter(|_| accepts_all);
             (result.outcome, result.run.verdict) = (TestOutcome::Failed, Verdict::Failed);
             result.run.failure = Some(before(*failure, result.run.accepted_failure()));
             result.run.notes.clear();
             format!(
-                "the {noun} failed in run {} without the scheduler, and alone in run {}{build}. There is no replay, because the \
+                "the {noun} failed in run {} without the scheduler, and alone in run {n_runs}{build}. There is no replay, because the \
                  search has not found it: the race may be very rare, in plain memory, or inside a library that only --also explores",
-                seen.n_runs, again.n_runs
+                seen.n_runs
             )
         }
         None => {
@@ -290,9 +319,11 @@ fn past_accepted<'a>(job: &Job<'a>, accepted: Option<&Failure>) -> Job<'a> {
     let mut job = job.clone();
     let found = accepted.into_iter().flat_map(Failure::all_fingerprints);
     job.search.accepted.extend(found.map(|it| (it, Vec::new())));
-    // Only a request with an entry gets fingerprints, and no execution has this one.
+    // Only a request with an entry gets fingerprints, and this one needs a fault that nobody injects.
     if std::mem::take(&mut job.search.accepts_all) {
-        job.search.accepted.push((UNSCHEDULED, Vec::new()));
+        job.search
+            .accepted
+            .push((UNSCHEDULED, vec!["none".to_owned()]));
     }
     job
 }
@@ -355,12 +386,12 @@ fn panics_alike(plain: &Failure, scheduled: &Failure) -> bool {
 
 /// Runs a test until it fails, or the loop is over.
 fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u64) -> StressLoop {
-    let Loop { n_runs, time, .. } = extent;
+    let mut time = extent.time;
     let began = Instant::now();
     let mut done = StressLoop::default();
     // No run starts that is unlikely to end in time.
-    while done.n_runs < n_runs
-        && done.failure.is_none()
+    while done.n_runs < extent.n_runs
+        && (done.failure.as_ref()).is_none_or(|it| done.n_runs < it.execution + extent.n_further)
         && began.elapsed() + done.duration < time
         && !is_interrupted()
     {
@@ -393,29 +424,42 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         done.n_runs += 1;
         done.duration = ended.elapsed;
         done.has_ended = matches!(ended.ending, Termination::Ended(_));
-        done.failure = symptom(&ended, &extent).map(|(kind, message)| {
-            let output = without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text();
-            Box::new(Failure {
-                kind,
-                fingerprints: fingerprints(&output, has_ended_by_panic(&ended), &options.root),
-                panic_lines: panic_lines(&output),
-                message,
-                execution: done.n_runs,
-                diagnosis: Diagnosis {
-                    output,
-                    ..Diagnosis::default()
-                },
-                ..Failure::default()
-            })
-        });
-        if let Some(accepted) = &extent.accepted {
-            (done.failure).take_if(|it| is_among(it.kind, &it.diagnosis.output, accepted));
+        let Some(failure) = failure_of(test, &ended, &extent, options) else {
+            continue;
+        };
+        if failure.kind == FailureKind::Deadlock && done.n_runs <= N_FREE_STANDSTILLS {
+            time += ended.elapsed;
         }
-        if let Some(listed) = done.failure.take_if(|it| is_listed(it, &extent.request)) {
-            done.put_aside.get_or_insert(listed);
-        }
+        extent.note(&mut done, failure);
     }
     done
+}
+
+/// Returns the failure of a run, if it has one.
+fn failure_of(
+    test: &FoundModel,
+    ended: &Ended,
+    extent: &Loop,
+    options: &RunOptions,
+) -> Option<Failure> {
+    let (kind, message) = symptom(ended, extent)?;
+    let thread = test
+        .binary
+        .program
+        .as_ref()
+        .map_or(&*test.id.path, |_| "main");
+    let panics = Panics::read(&ended.panics(), has_ended_by_panic(ended).then_some(thread));
+    Some(Failure {
+        kind,
+        message,
+        fingerprints: panics.fingerprints(&options.root),
+        panic_lines: panics.lines(),
+        diagnosis: Diagnosis {
+            output: without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text(),
+            ..Diagnosis::default()
+        },
+        ..Failure::default()
+    })
 }
 
 /// Returns `true` if a run has failed by a panic, and not by an error or exit after one that it expects.

@@ -3,15 +3,12 @@
 
 use super::fault_verdict::{Harm, Victim};
 use super::run::{Ending, Run};
-use crate::panic_report::{PANIC, Panic, returned_error};
+use crate::panic_report::{Panic, read_panics, returned_error};
 use crate::script::ViolationKind;
 use crate::search::base::output::failed_test;
 use crate::search::base::places::Place;
 use crate::subject::{MAIN, test_paths};
 use crate::sys::Signal;
-
-/// The way in which `std` prints the error of a refused io_uring. A thread's panic at it is the tool's doing.
-const REFUSED_CALL: &str = "Os { code: 38,";
 
 /// The number of characters of a message.
 const MESSAGE_CHARS_MAX: usize = 2_000;
@@ -68,7 +65,7 @@ impl Symptom {
         if let Kind::Panic(last) = &kind {
             panics.retain(|panic| panic != last);
         }
-        panics.retain(|panic| !panic.first_line().contains(REFUSED_CALL));
+        panics.retain(|panic| !panic.is_at_refusal());
         let mut earlier_panics = Vec::from_iter(panics.pop());
         earlier_panics.extend(panics.into_iter().next());
         earlier_panics.dedup_by(|a, b| a.place == b.place);
@@ -225,20 +222,12 @@ fn signal_name(signal: Signal) -> String {
     }
 }
 
-/// Returns the message of each panic in a test's output, with its location. Panics after the last
-/// one of the thread called `test` are left out, because they only follow from it.
+/// Returns the panics up to the last one of a test, or of the first in a pair to fail.
 fn panics(output: &str, test: &str) -> Vec<Panic> {
     let test = failed_test(output, test)
         .and_then(|at| test_paths(test).nth(at))
         .unwrap_or(test);
-    let last_of_test = output.rfind(&format!("thread '{test}' "));
-    let n_panics = last_of_test.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
-    output
-        .split(PANIC)
-        .skip(1)
-        .take(n_panics)
-        .filter_map(Panic::parse)
-        .collect()
+    read_panics(output, Some(test))
 }
 
 #[cfg(test)]

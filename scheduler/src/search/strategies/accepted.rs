@@ -63,7 +63,8 @@ impl Search<'_> {
     /// Samples a test whose default schedule has an accepted failure, and injects faults into one that passes.
     pub(super) fn sample_past(&mut self, failed: &Run) -> Result<(), Halt> {
         let seen = failed.outcome.seen;
-        if !seen.has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]) {
+        let has_chance = seen.has_any(&[Seen::RANDOM, Seen::HASHER, Seen::CLOCK_SEED]);
+        if !has_chance && !seen.has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]) {
             return Ok(());
         }
         self.is_parallel &= seen.has(Seen::RUNTIME);
