@@ -26,6 +26,7 @@ fn main() -> io::Result<()> {
         "loom-models",
         "scheduler",
         "model-runner/src/process/private_folder.rs",
+        "model-runner/src/protocol/accepted_failure.rs",
         "model-runner/src/protocol/explore_request.rs",
         "model-runner/src/protocol/explore_result.rs",
         "model-runner/src/protocol/failure_text.rs",

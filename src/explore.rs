@@ -174,8 +174,7 @@ fn search(
     let search = ExploreOptions {
         lists_uses: n_pairs != Some(0),
         reach: reach.clone(),
-        accepted: accepted.fingerprints(),
-        accepted_kinds: accepted.kinds(),
+        accepted: accepted.failures(),
         accepts_all: request.explore.accept,
         ..search_options(request, built, selection, regressions, &mut notes)?
     };

@@ -38,6 +38,10 @@
 #![deny(unsafe_code)]
 
 #[forbid(unsafe_code)]
+#[allow(unreachable_pub, reason = "the runner exports it")]
+#[path = "../../model-runner/src/protocol/accepted_failure.rs"]
+mod accepted_failure;
+#[forbid(unsafe_code)]
 mod busy_calls;
 #[forbid(unsafe_code)]
 mod cancel;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use interlock_model_runner::internal::{Failure, FaultKinds, TestResult};
+use interlock_model_runner::internal::{AcceptedFailure, Failure, FaultKinds, TestResult};
 use interlock_model_runner::{Discovery, FoundModel};
 use interlock_reports::internal::{ExploreReport, counted};
 
@@ -56,19 +56,9 @@ impl Accepted {
     }
 
     /// Returns the failures after which each test's search goes on.
-    pub(super) fn fingerprints(&self) -> BTreeMap<String, Vec<(u32, FaultKinds)>> {
-        let of_test = |entries: &[Symptom]| {
-            Vec::from_iter((entries.iter()).filter_map(|it| Some((it.fingerprint?, it.faults))))
-        };
-        BTreeMap::from_iter((self.tests.iter()).map(|(name, all)| (name.clone(), of_test(all))))
-    }
-
-    /// Returns the same for the entries without a fingerprint.
-    pub(super) fn kinds(&self) -> BTreeMap<String, Vec<(&'static str, FaultKinds)>> {
-        let of_test = |entries: &[Symptom]| {
-            let of_entry = |it: Symptom| it.open_kinds().iter().map(move |id| (*id, it.faults));
-            Vec::from_iter(entries.iter().copied().flat_map(of_entry))
-        };
+    pub(super) fn failures(&self) -> BTreeMap<String, Vec<AcceptedFailure>> {
+        let of_test =
+            |entries: &[Symptom]| Vec::from_iter(entries.iter().filter_map(|it| it.to_failure()));
         BTreeMap::from_iter((self.tests.iter()).map(|(name, all)| (name.clone(), of_test(all))))
     }
 

@@ -3,7 +3,8 @@
 use std::fmt;
 
 use interlock_model_runner::internal::{
-    Failure, FailureKind, FaultKinds, TestOutcome, TestResult, UNSCHEDULED, Unexplored,
+    AcceptedFailure, Failure, FailureClass, FaultKinds, TestOutcome, TestResult, UNSCHEDULED,
+    Unexplored,
 };
 use serde::Deserialize;
 
@@ -25,9 +26,7 @@ pub(super) struct Symptom {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum SymptomKind {
-    Fails,
-    Hangs,
-    Crashes,
+    Failure(FailureClass),
     NotExplored,
     NotSupported,
 }
@@ -78,7 +77,7 @@ impl Symptom {
             let unscheduled = fingerprints.is_empty().then_some(&UNSCHEDULED);
             symptoms.extend(fingerprints.iter().chain(unscheduled).map(|it| Symptom {
                 faults: faults.iter().map(|fault| fault.kind).collect(),
-                kind: SymptomKind::of(kind),
+                kind: SymptomKind::Failure(kind.class()),
                 fingerprint: has_fingerprints.then_some(*it),
             }));
         }
@@ -93,22 +92,20 @@ impl Symptom {
         }
     }
 
-    /// Returns the protocol's ids of the failures that the entry accepts wherever they are.
-    pub(super) fn open_kinds(self) -> &'static [&'static str] {
-        match self.kind {
-            _ if self.fingerprint.is_some() => &[],
-            SymptomKind::Fails => &["panic", "error", "exit", "other"],
-            SymptomKind::Hangs => &["deadlock", "livelock"],
-            SymptomKind::Crashes => &["signal"],
-            SymptomKind::NotExplored | SymptomKind::NotSupported => &[],
-        }
+    /// Returns the entry as a search takes it, if it is that of a failure.
+    pub(super) fn to_failure(self) -> Option<AcceptedFailure> {
+        let SymptomKind::Failure(class) = self.kind else {
+            return None;
+        };
+        Some(AcceptedFailure {
+            class,
+            fingerprint: self.fingerprint,
+            faults: self.faults.ids().into_iter().map(str::to_owned).collect(),
+        })
     }
 
     pub(super) fn is_failure(self) -> bool {
-        matches!(
-            self.kind,
-            SymptomKind::Fails | SymptomKind::Hangs | SymptomKind::Crashes
-        )
+        matches!(self.kind, SymptomKind::Failure(_))
     }
 
     /// A failure needs its own entry. A test without a verdict is covered by any entry that needs no
@@ -125,26 +122,18 @@ impl Symptom {
 
 impl SymptomKind {
     const ALL: [SymptomKind; 5] = [
-        Self::Fails,
-        Self::Hangs,
-        Self::Crashes,
+        Self::Failure(FailureClass::Fails),
+        Self::Failure(FailureClass::Hangs),
+        Self::Failure(FailureClass::Crashes),
         Self::NotExplored,
         Self::NotSupported,
     ];
 
-    fn of(failure: FailureKind) -> SymptomKind {
-        match failure {
-            FailureKind::Deadlock | FailureKind::Livelock | FailureKind::Hang => SymptomKind::Hangs,
-            FailureKind::Signal => SymptomKind::Crashes,
-            _ => SymptomKind::Fails,
-        }
-    }
-
     fn id(self) -> &'static str {
         match self {
-            Self::Fails => "fails",
-            Self::Hangs => "hangs",
-            Self::Crashes => "crashes",
+            Self::Failure(FailureClass::Fails) => "fails",
+            Self::Failure(FailureClass::Hangs) => "hangs",
+            Self::Failure(FailureClass::Crashes) => "crashes",
             Self::NotExplored => "not-explored",
             Self::NotSupported => "not-supported",
         }

@@ -121,6 +121,22 @@ fn the_loop_tells_an_accepted_failure_from_a_new_one() {
     }
 }
 
+#[test]
+fn an_accepted_hang_excuses_no_error_in_the_serial_order() {
+    let tests = r#"static HAS_RUN: std::sync::OnceLock<()> = std::sync::OnceLock::new();
+    #[test] fn first() { if std::path::Path::new("untidy").exists() { HAS_RUN.set(()).unwrap() } }
+    #[test] fn locks() -> Result<(), ()> {
+        let lock = std::sync::Mutex::new(());
+        let is_free = thread::scope(|scope| { scope.spawn(|| drop(lock.lock())); lock.try_lock().is_ok() });
+        while !is_free && !is_plain() { thread::park() }
+        HAS_RUN.get().map_or(Ok(()), |_| Err(()))
+    }"#;
+    let package = package("accepted-in-order", tests);
+    explore(&package, &["--accept", "--", "--test-threads=1"]).assert_exit(0, "1 accepted");
+    package.write("untidy", "");
+    explore(&package, &["--", "--test-threads=1"]).assert_exit(4, "that is not accepted");
+}
+
 /// Failures of plain runs. The file `new` adds one to each test. A test that reads the date gets ten such runs.
 const IN_THE_LOOP: &str = r#"
 fn has(file: &str) -> bool { std::path::Path::new(file).exists() }
@@ -149,21 +165,33 @@ fn is_unlucky() -> bool { std::time::UNIX_EPOCH.elapsed().unwrap().as_micros() %
     let _ = thread::spawn(|| assert!(!is_new())).join();
     panic!();
 }
+#[test] fn relays() {
+    assert!(std::panic::catch_unwind(|| panic!("expected")).is_err());
+    let result = thread::spawn(|| {
+        assert!(!has("new"));
+        panic!();
+    }).join();
+    std::panic::resume_unwind(result.unwrap_err())
+}
+#[test] fn errs() -> Result<(), &'static str> {
+    beside(|| ());
+    Err(if is_new() { "corrupt" } else { "full" })
+}
 #[test] fn tears() { beside(|| assert!(!(is_plain() || has("scheduled")))) }
 "#;
 
 #[test]
 fn an_accepted_failure_of_the_loop_hides_no_other() {
     let package = package("accepted-in-loop", IN_THE_LOOP);
-    explore(&package, &["--accept"]).assert_exit(0, "5 accepted");
-    explore(&package, &["--seed=1"]).assert_exit(0, "5 accepted");
+    explore(&package, &["--accept"]).assert_exit(0, "7 accepted");
+    explore(&package, &["--seed=1"]).assert_exit(0, "7 accepted");
     // A search that finds the same panic gives it the same number.
     package.write("scheduled", "");
     explore(&package, &["tears"]).assert_exit(0, "1 accepted");
 
     package.write("new", "");
     explore(&package, &[])
-        .assert_exit(1, "3 failed")
+        .assert_exit(1, "5 failed")
         .assert_exit(1, "returns ... not explored");
 }
 

@@ -85,11 +85,14 @@ impl Capture {
         seen.extend_from_slice(chunk);
         let last_break = seen.iter().rposition(|byte| *byte == b'\n');
         let (lines, open) = seen.split_at(last_break.map_or(0, |at| at + 1));
+        self.keep_panics(lines);
         self.open_line = match self.n_wanted {
             0 => open[open.len().saturating_sub(LINE_BYTES)..].to_vec(),
             _ => open[..open.len().min(LINE_BYTES)].to_vec(),
         };
+    }
 
+    fn keep_panics(&mut self, lines: &[u8]) {
         // Searching a string is several times faster than searching bytes, and the output may be
         // gigabytes.
         let lines = String::from_utf8_lossy(lines);
@@ -221,6 +224,13 @@ mod tests {
                 assert_eq!(capture(&chunks).text().as_bytes(), text);
             }
         }
+    }
+
+    #[test]
+    fn a_long_message_keeps_its_start() {
+        let start = format!("panicked at a.rs:1:1:\nstart{}", "x".repeat(50_000));
+        let message = capture(&[start.as_bytes(), b"x\n"]).first_panic();
+        assert!(message.unwrap().starts_with("start"));
     }
 
     #[test]

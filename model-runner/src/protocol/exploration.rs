@@ -19,6 +19,7 @@ use std::time::Duration;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 
+use crate::protocol::accepted_failure::AcceptedFailure;
 use crate::protocol::dry_run::DryRun;
 use crate::protocol::explore_result::ExploreResult;
 use crate::protocol::failure::Failure;
@@ -67,6 +68,8 @@ pub struct Exploration {
     pub(crate) updated_files: Vec<PathBuf>,
     /// The files of the project that such a test has seen, each with its inode.
     pub(crate) inputs: Vec<(PathBuf, u64)>,
+    /// The test's entries among the accepted results.
+    pub(crate) accepted: Vec<AcceptedFailure>,
     /// The new paths in the project, after a pass that has changed no older file.
     pub(crate) created: Vec<PathBuf>,
 }
@@ -80,6 +83,8 @@ pub(crate) struct StressLoop {
     pub(crate) duration: Duration,
     pub(crate) has_ended: bool,
     pub(crate) failure: Option<Box<Failure>>,
+    /// `true` if every thread of the last run has waited for ever.
+    pub(crate) has_stood_still: bool,
     /// The different failures after which the loop has gone on, other than those of the search.
     pub(crate) put_aside: Vec<Failure>,
     /// The reason why a further run has given no result.
@@ -89,7 +94,7 @@ pub(crate) struct StressLoop {
 impl StressLoop {
     /// Returns `true` if a limit has ended the last run, without a failure.
     pub(crate) fn is_unfinished(&self) -> bool {
-        self.n_runs > 0 && !self.has_ended && self.failure.is_none()
+        self.n_runs > 0 && !self.has_ended && !self.has_stood_still && self.failure.is_none()
     }
 }
 

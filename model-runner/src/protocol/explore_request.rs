@@ -3,6 +3,8 @@
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
+use super::accepted_failure::AcceptedFailure;
+
 /// The environment variable that has the request, with a line `NAME VALUE` for each field.
 pub(crate) const SEARCH_VARIABLE: &str = "INTERLOCK_OVERLAY_SEARCH";
 
@@ -42,10 +44,8 @@ pub(crate) struct ExploreRequest {
     pub(crate) tolerates_faults: bool,
     /// `true` if a search of scenarios goes on after a failure.
     pub(crate) all_failures: bool,
-    /// The failures after which the search goes on: each fingerprint, with the ids of the faults that it needs.
-    pub(crate) accepted: Vec<(u32, Vec<String>)>,
-    /// The same for the ids of whole kinds of failure.
-    pub(crate) accepted_kinds: Vec<(String, Vec<String>)>,
+    /// The failures after which the search goes on.
+    pub(crate) accepted: Vec<AcceptedFailure>,
     /// `true` if it goes on after any failure, and reports them all.
     pub(crate) accepts_all: bool,
     /// `true` if the first execution lists the statics, variables and files that it uses.
@@ -72,12 +72,7 @@ impl Display for ExploreRequest {
         let tokens = self.first.iter().map(|token| token.trim().escape_default());
         write_field(f, "first", tokens)?;
         write_field(f, "all_failures", [self.all_failures])?;
-        write_field(f, "accepted", self.accepted.iter().map(with_faults))?;
-        write_field(
-            f,
-            "accepted_kinds",
-            self.accepted_kinds.iter().map(with_faults),
-        )?;
+        write_field(f, "accepted", &self.accepted)?;
         write_field(f, "accepts_all", [self.accepts_all])?;
         write_field(f, "lists_uses", [self.lists_uses])?;
         write_field(f, "only_surveys", [self.is_dry_run])?;
@@ -107,16 +102,6 @@ impl FromStr for ExploreRequest {
 }
 
 impl ExploreRequest {
-    /// Returns `true` if a fingerprint is accepted after these kinds of fault.
-    pub(crate) fn lists(&self, fingerprint: u32, faults: &[&str]) -> bool {
-        has_entry(&self.accepted, &fingerprint, faults)
-    }
-
-    /// Returns `true` if every failure with this id is.
-    pub(crate) fn accepts_kind(&self, kind: &str, faults: &[&str]) -> bool {
-        has_entry(&self.accepted_kinds, &kind.to_owned(), faults)
-    }
-
     fn read_field(&mut self, line: &str) -> Option<()> {
         let (name, value) = line.split_once(' ')?;
         match name {
@@ -132,8 +117,7 @@ impl ExploreRequest {
             "faults" => self.faults.push(value.to_owned()),
             "tolerates_faults" => self.tolerates_faults = value.parse().ok()?,
             "all_failures" => self.all_failures = value.parse().ok()?,
-            "accepted" => self.accepted.push(read_with_faults(value)?),
-            "accepted_kinds" => self.accepted_kinds.push(read_with_faults(value)?),
+            "accepted" => self.accepted.push(AcceptedFailure::parse(value)?),
             "accepts_all" => self.accepts_all = value.parse().ok()?,
             "lists_uses" => self.lists_uses = value.parse().ok()?,
             "only_surveys" => self.is_dry_run = value.parse().ok()?,
@@ -146,23 +130,6 @@ impl ExploreRequest {
         }
         Some(())
     }
-}
-
-fn has_entry<T: PartialEq>(entries: &[(T, Vec<String>)], key: &T, faults: &[&str]) -> bool {
-    let is_among = |needed: &[String]| needed.iter().all(|it| faults.contains(&it.as_str()));
-    (entries.iter()).any(|(known, needed)| known == key && is_among(needed))
-}
-
-fn with_faults((failure, faults): &(impl Display, Vec<String>)) -> String {
-    format!("{failure} {}", faults.join(" "))
-}
-
-fn read_with_faults<T: FromStr>(value: &str) -> Option<(T, Vec<String>)> {
-    let mut words = value.split_whitespace();
-    Some((
-        words.next()?.parse().ok()?,
-        words.map(str::to_owned).collect(),
-    ))
 }
 
 fn write_field(
@@ -194,8 +161,9 @@ mod tests {
             tolerates_faults: true,
             lists_uses: true,
             all_failures: true,
-            accepted: vec![(7, Vec::new()), (8, vec!["io".to_owned(); 2])],
-            accepted_kinds: vec![("panic".to_owned(), Vec::new())],
+            accepted: Vec::from_iter(
+                ["0 7", "1 8 io io", "2 any"].map(|it| AcceptedFailure::parse(it).unwrap()),
+            ),
             accepts_all: true,
             is_dry_run: true,
             changes: Some("a file".to_owned()),

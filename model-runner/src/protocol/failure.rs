@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+use crate::protocol::accepted_failure::{AcceptedFailure, FailureClass};
 use crate::protocol::bound::Counted;
 use crate::protocol::explore_request::FURTHER_FAILURES_MAX;
 use crate::protocol::faults::Fault;
@@ -11,7 +12,7 @@ use crate::protocol::scenario::{FurtherFailure, Scenario};
 use crate::protocol::step::FailureStep;
 use crate::protocol::story::{Story, read_story};
 
-/// The fingerprint of a failure that has neither a schedule nor a panic, such as a hang in the stress loop.
+/// The fingerprint of a failure that has no place, such as a hang in the stress loop.
 pub const UNSCHEDULED: u32 = 0;
 
 /// The first failure of a model.
@@ -61,8 +62,8 @@ pub struct Failure {
     pub further: Vec<FurtherFailure>,
     /// A hash of each failing statement, if the search was told of accepted failures.
     pub fingerprints: Vec<u32>,
-    /// The places of its panics, each as `FILE:LINE:`. That of the test's own failure comes first.
-    pub panic_lines: Vec<String>,
+    /// The first lines of each panic, for a failure without a schedule.
+    pub printed_panics: String,
     /// Whether the rest of the search has passed, if that has gone on after each failure.
     pub has_passed_otherwise: Option<bool>,
     /// The test's output, and the account of a hang.
@@ -96,6 +97,20 @@ pub enum FailureKind {
     Other,
 }
 
+impl FailureKind {
+    /// Returns the word by which an accepted result names it.
+    #[must_use]
+    pub fn class(self) -> FailureClass {
+        match self {
+            FailureKind::Deadlock | FailureKind::Livelock | FailureKind::Hang => {
+                FailureClass::Hangs
+            }
+            FailureKind::Signal => FailureClass::Crashes,
+            _ => FailureClass::Fails,
+        }
+    }
+}
+
 /// The output of a test that failed or did not end, and the account of its waits.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
@@ -124,10 +139,21 @@ pub struct RelatedLint {
 }
 
 impl Failure {
-    /// Returns the fingerprints of this failure and of the further ones.
-    pub(crate) fn all_fingerprints(&self) -> impl Iterator<Item = u32> {
-        let further = self.further.iter().flat_map(|it| &it.fingerprints);
-        self.fingerprints.iter().chain(further).copied()
+    /// Returns the entries that would accept this failure and the further ones.
+    pub(crate) fn entries(&self) -> Vec<AcceptedFailure> {
+        let further = (self.further.iter()).map(|it| (it.kind, &it.fingerprints, &it.faults));
+        let all = [(self.kind, &self.fingerprints, &self.faults)]
+            .into_iter()
+            .chain(further);
+        Vec::from_iter(all.flat_map(|(kind, fingerprints, faults)| {
+            let faults = Vec::from_iter(faults.iter().map(|it| it.kind.id()));
+            AcceptedFailure::all_of(kind.class(), fingerprints, &faults)
+        }))
+    }
+
+    /// Returns `true` if the failure has fingerprints, and the `entries` accept them all.
+    pub(crate) fn is_among(&self, entries: &[AcceptedFailure]) -> bool {
+        !self.fingerprints.is_empty() && self.entries().iter().all(|it| it.is_among(entries))
     }
 
     /// Returns `true` if the test has more failures than a search lists.

@@ -1,6 +1,7 @@
 //! The texts by which a failure is known again after edits elsewhere. Tokens and accepted results have their hashes, so they
 //! must not change. The scheduler includes this file.
 
+use super::hash::hash_of;
 use super::panic_report::Panic;
 
 /// The number of lines that are read of one statement.
@@ -8,14 +9,25 @@ const STATEMENT_LINES_MAX: usize = 12;
 
 /// The seed of the fingerprints of a failure that ends its process with an exit code.
 pub(crate) const EXIT_SEED: u8 = b'x';
+/// The exit code after a panic.
+pub(crate) const PANIC_CODE: i32 = 101;
+/// The ending of a test that should have panicked.
+pub(crate) const MISSING_PANIC: &str = "other";
 
-/// Returns the text of a panic's fingerprint. `source` is that of its file, if the file is the user's.
-pub(crate) fn of_panic(panic: &Panic, source: Option<String>) -> String {
+/// Returns the fingerprint of a panic. `source` is that of its file, if the file is the user's.
+pub(crate) fn of_panic(panic: &Panic, source: Option<String>) -> u32 {
     let code = source.and_then(|source| bare_statement(&source, panic.place.1 as usize));
-    format!(
-        "panic {}",
-        code.unwrap_or_else(|| gist(panic.first_line().to_owned()))
-    )
+    let code = code.unwrap_or_else(|| gist(panic.first_line()));
+    hash_of(EXIT_SEED.into(), &format!("panic {code}"))
+}
+
+/// Returns the fingerprint of the error that a test has returned, or of other words for its ending.
+pub(crate) fn of_ending(words: &str) -> u32 {
+    hash_of(EXIT_SEED.into(), &gist(words))
+}
+
+pub(crate) fn of_exit_code(code: i32) -> u32 {
+    of_ending(&format!("Exit{code}"))
 }
 
 /// Returns a line without its spaces, from the start of its chain of calls to its closing parenthesis.
@@ -62,7 +74,7 @@ fn function_name(line: &str) -> Option<&str> {
 }
 
 /// Returns the parts of a test's printed error that no value changes: its first words, and the names of types and variants.
-pub(crate) fn gist(printed: String) -> String {
+fn gist(printed: &str) -> String {
     let is_plain = |char: char| char.is_alphabetic() || char == ' ';
     let text = printed.trim_start_matches('"');
     let start = text.split(|char| !is_plain(char)).next();
@@ -110,7 +122,6 @@ mod tests {
 
     #[test]
     fn errors_differ_by_their_kinds_and_not_by_their_values() {
-        let gist = |text: &str| gist(text.to_owned());
         assert_eq!(gist("\"wrong order: Ab\""), gist("\"wrong order: Ba\""));
         assert_ne!(gist("\"wrong order: ab\""), gist("\"too late: ab\""));
         assert_ne!(

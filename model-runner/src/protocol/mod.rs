@@ -133,6 +133,7 @@
 //! `note_kinds` has one entry for each note: `no-choice`, `assumes-order`, or any other topic.
 
 pub(crate) mod abridge;
+pub(crate) mod accepted_failure;
 pub(crate) mod bound;
 pub(crate) mod dry_run;
 pub(crate) mod exploration;

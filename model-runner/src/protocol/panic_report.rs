@@ -43,30 +43,32 @@ impl Panic {
         self.message.lines().next().unwrap_or_default()
     }
 
-    /// Returns `true` if it unwraps the error of a poisoned lock, and so only follows another panic.
-    pub(crate) fn is_at_poison(&self) -> bool {
-        self.first_line().contains(POISONED)
-    }
-
     /// Returns `true` if it unwraps the error of a call that the kernel seems to lack, which is the tool's doing.
     pub(crate) fn is_at_refusal(&self) -> bool {
         self.first_line().contains(REFUSED_CALL)
     }
-
-    /// Returns the place as `std` prints it before the column.
-    pub(crate) fn printed_line(&self) -> String {
-        let (file, line) = &self.place;
-        format!("{file}:{line}:")
-    }
 }
 
-/// Returns the panics in an output. Those after the last one of the `failed` thread are left out, because they only follow
-/// from it.
-pub(crate) fn read_panics(output: &str, failed: Option<&str>) -> Vec<Panic> {
-    let last = failed.and_then(|name| output.rfind(&format!("thread '{name}' ")));
-    let n_panics = last.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
-    let reports = output.split(PANIC).skip(1).take(n_panics);
-    reports.filter_map(Panic::parse).collect()
+/// Returns the panics in an output.
+pub(crate) fn read_panics(output: &str) -> Vec<Panic> {
+    output
+        .split(PANIC)
+        .skip(1)
+        .filter_map(Panic::parse)
+        .collect()
+}
+
+/// Returns them without those that follow from a poisoned lock or from the tool. Any other may have failed the test, since
+/// `resume_unwind` prints nothing.
+pub(crate) fn own_panics(output: &str) -> Vec<Panic> {
+    let mut panics = read_panics(output);
+    panics.retain(|panic| !panic.first_line().contains(POISONED) && !panic.is_at_refusal());
+    panics
+}
+
+/// Returns `true` if libtest says that a test should have panicked.
+pub(crate) fn lacks_panic(output: &str) -> bool {
+    output.contains("test did not panic as expected")
 }
 
 /// Returns `true` for the line that libtest prints when one of several parallel tests has ended.

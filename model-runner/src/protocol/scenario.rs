@@ -74,7 +74,4 @@ pub struct FurtherFailure {
     /// See [`Failure::fingerprints`](super::failure::Failure::fingerprints).
     #[serde(default)]
     pub fingerprints: Vec<u32>,
-    /// The places of its panics.
-    #[serde(default)]
-    pub panic_lines: Vec<String>,
 }

@@ -1,84 +1,54 @@
-//! Tells whether a run without the scheduler has failed in a way that is accepted. Such a run has no steps, so only
-//! its panics say where it failed.
+//! Tells whether a run without the scheduler has failed in a way that is accepted. Such a run has no steps, so only its
+//! output and its exit code say where it failed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::protocol::explore_request::ExploreRequest;
-use crate::protocol::failure::{Failure, FailureKind, UNSCHEDULED};
-use crate::protocol::failure_text::{EXIT_SEED, of_panic};
-use crate::protocol::hash::hash_of;
-use crate::protocol::panic_report::{Panic, read_panics};
+use crate::protocol::accepted_failure::{AcceptedFailure, FailureClass};
+use crate::protocol::failure::{Failure, UNSCHEDULED};
+use crate::protocol::failure_text::{MISSING_PANIC, PANIC_CODE, of_ending, of_exit_code, of_panic};
+use crate::protocol::panic_report::{lacks_panic, own_panics, returned_error};
 use crate::protocol::scenario::FurtherFailure;
 use crate::protocol::verdict::Verdict;
 use crate::results::test_result::{TestOutcome, TestResult};
 
-/// The panics of a plain run, without those that only follow from another or from the tool.
-pub(super) struct Panics {
-    all: Vec<Panic>,
-    /// `true` if the last one has failed the test, which might also have expected it.
-    has_failed_test: bool,
-}
-
-impl Panics {
-    /// Reads an output. `failed` is the name of the test's thread, if the run has ended by a panic.
-    pub(super) fn read(output: &str, failed: Option<&str>) -> Panics {
-        let mut all = read_panics(output, failed);
-        all.retain(|panic| !panic.is_at_poison() && !panic.is_at_refusal());
-        Panics {
-            has_failed_test: failed.is_some() && !all.is_empty(),
-            all,
+/// Returns the fingerprints of a failed run, given its output and the reports of all its panics. If it has an exit `code`, a
+/// search gives that failure the same.
+pub(super) fn fingerprints(output: &str, panics: &str, code: Option<i32>, root: &Path) -> Vec<u32> {
+    let panics = own_panics(panics);
+    let places = BTreeMap::from_iter(panics.iter().map(|panic| (&panic.place, panic)));
+    let mut all = BTreeSet::from_iter(places.into_values().map(|panic| {
+        // Only the files of the workspace have relative paths.
+        let file = Some(Path::new(&panic.place.0)).filter(|file| file.is_relative());
+        of_panic(
+            panic,
+            file.and_then(|file| std::fs::read_to_string(root.join(file)).ok()),
+        )
+    }));
+    match code {
+        None => all.extend([UNSCHEDULED]),
+        Some(_) if lacks_panic(output) => all.extend([of_ending(MISSING_PANIC)]),
+        Some(code) => {
+            all.extend(returned_error(output).map(of_ending));
+            if all.is_empty() || ![0, PANIC_CODE].contains(&code) {
+                all.insert(of_exit_code(code));
+            }
         }
     }
-
-    /// Returns their places, as [`Failure::panic_lines`] has them.
-    pub(super) fn lines(&self) -> Vec<String> {
-        Vec::from_iter(self.all.iter().rev().map(Panic::printed_line))
-    }
-
-    /// Returns the fingerprints of the run. A search gives the same to a test that fails by these panics.
-    pub(super) fn fingerprints(&self, root: &Path) -> Vec<u32> {
-        let places = BTreeMap::from_iter(self.all.iter().map(|panic| (&panic.place, panic)));
-        let mut all = BTreeSet::from_iter(places.into_values().map(|panic| {
-            // Only the files of the workspace have relative paths.
-            let file = Some(Path::new(&panic.place.0)).filter(|file| file.is_relative());
-            let source = file.and_then(|file| std::fs::read_to_string(root.join(file)).ok());
-            hash_of(EXIT_SEED.into(), &of_panic(panic, source))
-        }));
-        all.extend((!self.has_failed_test).then_some(UNSCHEDULED));
-        Vec::from_iter(all)
-    }
+    Vec::from_iter(all)
 }
 
-/// Returns `true` if a plain run that has ended in this way, with panics at these lines, has one of the `accepted` failures.
-pub(super) fn is_among(kind: FailureKind, lines: &[String], accepted: &Failure) -> bool {
-    use FailureKind::{Deadlock, Error, Exit, Hang, Livelock, Other, Panic};
-    let all = each_of(accepted);
-    let is_known = |line: &String| all.iter().any(|it| it.panic_lines.contains(line));
-    let ends_alike = |it: &FurtherFailure| match (kind, it.kind) {
-        // A test may expect its earlier panics.
-        (Panic, Panic) => it
-            .panic_lines
-            .first()
-            .is_some_and(|own| lines.contains(own)),
-        (Panic | Exit, Error | Exit | Other) | (Deadlock, Livelock | Hang) => true,
-        (own, other) => own == other,
-    };
-    lines.iter().all(is_known) && all.iter().any(ends_alike)
-}
-
-/// Returns `true` if a request has entries for a plain run's failure. They have no kind, which the command checks later.
-pub(super) fn is_listed(failure: &Failure, request: &ExploreRequest) -> bool {
-    let kind = match failure.kind {
-        FailureKind::Deadlock => "deadlock",
-        FailureKind::Signal => "signal",
-        _ => "panic",
-    };
-    request.accepts_kind(kind, &[])
-        || failure
-            .fingerprints
-            .iter()
-            .all(|it| request.lists(*it, &[]))
+/// Returns the entries that accept a search's failures in a plain run too. There, any of its hangs may be the one that has
+/// no place, and so may any crash.
+pub(super) fn entries_for_plain_runs(accepted: Option<&Failure>) -> Vec<AcceptedFailure> {
+    let mut entries = accepted.map(Failure::entries).unwrap_or_default();
+    entries.retain(|it| it.faults.is_empty());
+    for class in [FailureClass::Hangs, FailureClass::Crashes] {
+        if entries.iter().any(|it| it.class == class) {
+            entries.extend(AcceptedFailure::all_of(class, &[UNSCHEDULED], &[]));
+        }
+    }
+    entries
 }
 
 /// Adds the failures after which a loop has gone on to the result of its test.
@@ -95,7 +65,11 @@ pub(super) fn add_put_aside(result: &mut TestResult) {
         });
     }
     if let Some(first) = &mut result.run.failure {
-        first.further.extend(failures.iter().flat_map(each_of));
+        for failure in failures {
+            if !failure.is_among(&first.entries()) {
+                first.further.extend(each_of(&failure));
+            }
+        }
     }
 }
 
@@ -113,7 +87,6 @@ fn each_of(failure: &Failure) -> Vec<FurtherFailure> {
         scenario: failure.scenario,
         faults: failure.faults,
         fingerprints: failure.fingerprints,
-        panic_lines: failure.panic_lines,
     };
     [first].into_iter().chain(failure.further).collect()
 }
@@ -122,30 +95,21 @@ fn each_of(failure: &Failure) -> Vec<FurtherFailure> {
 mod tests {
     use super::*;
 
-    /// The thread of the test is the one that panics at line 9.
-    fn is_accepted(plain: &[u32], kind: FailureKind, scheduled: &[u32]) -> bool {
-        let panic = |line| format!("thread '{line}' panicked at a.rs:{line}:5:\nlost\n");
-        let accepted = Failure {
-            kind,
-            panic_lines: Vec::from_iter(scheduled.iter().map(|line| format!("a.rs:{line}:"))),
-            ..Failure::default()
-        };
-        let output = String::from_iter(plain.iter().map(panic));
-        let lines = Panics::read(&output, Some("9")).lines();
-        is_among(FailureKind::Panic, &lines, &accepted)
-    }
-
     #[test]
-    fn an_expected_panic_excuses_no_later_one() {
-        for kind in [FailureKind::Panic, FailureKind::Error] {
-            assert!(is_accepted(&[1, 9], kind, &[9, 1]));
-            assert!(!is_accepted(&[1, 5], kind, &[9, 1]));
-        }
-    }
-
-    #[test]
-    fn a_panic_may_follow_the_accepted_one_but_not_precede_it() {
-        assert!(is_accepted(&[1, 9, 5], FailureKind::Panic, &[9, 1]));
-        assert!(!is_accepted(&[1, 5, 9], FailureKind::Panic, &[9, 1]));
+    fn an_expected_panic_does_not_stand_for_the_end_of_its_run() {
+        let expected = "thread 't' panicked at a.rs:1:5:\nexpected\n";
+        let ends = [
+            ("", Some(PANIC_CODE)),
+            ("thread 'w' panicked at a.rs:2:5:\nlost\n", Some(PANIC_CODE)),
+            ("Error: Full\n", Some(PANIC_CODE)),
+            ("Error: Empty\n", Some(PANIC_CODE)),
+            ("", Some(3)),
+            ("", None),
+        ];
+        let all = BTreeSet::from_iter(ends.map(|(end, code)| {
+            let output = format!("{expected}{end}");
+            fingerprints(&output, &output, code, Path::new("none"))
+        }));
+        assert_eq!(all.len(), ends.len());
     }
 }

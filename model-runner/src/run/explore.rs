@@ -8,6 +8,7 @@ use super::dry_run::Reach;
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
 use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, stress_loop, updates};
 use crate::discover::{FoundModel, ModelId};
+use crate::protocol::accepted_failure::AcceptedFailure;
 use crate::protocol::explore_request::ExploreRequest;
 use crate::protocol::explore_result::N_COMPLETE_MIN;
 use crate::protocol::faults::FaultKinds;
@@ -45,11 +46,8 @@ pub struct ExploreOptions {
     pub lists_uses: bool,
     /// `true` if a search of scenarios goes on after a failure.
     pub all_failures: bool,
-    /// The failures after which a search goes on, by the full name of their test: the fingerprint of each, and the
-    /// faults that it needs.
-    pub accepted: BTreeMap<String, Vec<(u32, FaultKinds)>>,
-    /// The same for whole kinds of failure, by their ids in the protocol.
-    pub accepted_kinds: BTreeMap<String, Vec<(&'static str, FaultKinds)>>,
+    /// The failures after which a search goes on, by the full name of their test.
+    pub accepted: BTreeMap<String, Vec<AcceptedFailure>>,
     /// `true` if a search goes on after any failure.
     pub accepts_all: bool,
     /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
@@ -211,6 +209,11 @@ impl ExploreOptions {
     fn result_of(&self, run: ModelRun, options: &RunOptions) -> TestResult {
         let time_limit = self.limits_of(&run.id).time_limit.unwrap_or(options.budget);
         let mut result = TestResult::of(run, time_limit);
+        result.run.exploration.accepted = self
+            .accepted
+            .get(&result.run.name)
+            .cloned()
+            .unwrap_or_default();
         if !self.faults.is_empty() && result.has_passed() && result.faults.is_none() {
             let reason = "the scheduler did not look for faults".to_owned();
             result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
@@ -252,9 +255,6 @@ impl ExploreOptions {
 
     fn request_for(&self, model: &FoundModel) -> ExploreRequest {
         let test = &model.id;
-        let ids = |faults: FaultKinds| faults.ids().into_iter().map(str::to_owned).collect();
-        let accepted = self.accepted.get(&model.name).into_iter().flatten();
-        let kinds = self.accepted_kinds.get(&model.name).into_iter().flatten();
         let limits = self.limits_of(test);
         ExploreRequest {
             seed: self.seed,
@@ -264,11 +264,8 @@ impl ExploreOptions {
                 .max_delay
                 .map(|delay| delay.as_nanos().try_into().unwrap_or(u64::MAX)),
             first: self.first.get(test).cloned().unwrap_or_default(),
-            faults: ids(self.faults),
-            accepted: Vec::from_iter(accepted.map(|(it, faults)| (*it, ids(*faults)))),
-            accepted_kinds: Vec::from_iter(
-                kinds.map(|(it, faults)| ((*it).to_owned(), ids(*faults))),
-            ),
+            faults: self.faults.ids().into_iter().map(str::to_owned).collect(),
+            accepted: self.accepted.get(&model.name).cloned().unwrap_or_default(),
             accepts_all: self.accepts_all,
             // Its line says whether the first execution passes this time.
             lists_uses: self.lists_uses || self.reach.failed.contains(test),

@@ -13,9 +13,9 @@ use super::{RunOptions, is_wanted};
 use crate::build::instrument::image::statics_at;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::interrupt::is_interrupted;
+use crate::protocol::accepted_failure::AcceptedFailure;
 use crate::protocol::dry_run::{DryRun, Resource};
 use crate::protocol::failure::Failure;
-use crate::protocol::faults::FaultKinds;
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::protocol::subject::tests_of_pair;
@@ -86,8 +86,8 @@ struct BinarySearch<'a> {
     decided: BTreeSet<Pair>,
     /// The pairs that are left out, because one of their tests is in an accepted pair.
     barred: BTreeSet<Pair>,
-    /// For each test, the fingerprints of its own accepted failures.
-    own_failures: Vec<BTreeSet<u32>>,
+    /// For each test, the entries of its own accepted failures.
+    own_failures: Vec<Vec<AcceptedFailure>>,
     work_left: u64,
     /// The work for one pair's executions. Many bugs of pairs need two switches, which take some luck.
     pair_work: u64,
@@ -193,14 +193,18 @@ impl<'a> BinarySearch<'a> {
         let is_explored = Vec::from_iter(tests.iter().map(|test| results.contains_key(&test.id)));
         let own_failures = Vec::from_iter(tests.iter().map(|test| {
             let failure = results.get(&test.id).and_then(|it| it.run.failure.as_ref());
-            let earlier = request
-                .search
-                .accepted
-                .get(&test.name)
-                .into_iter()
-                .flatten();
-            let found = failure.into_iter().flat_map(Failure::all_fingerprints);
-            found.chain(earlier.map(|(it, _)| *it)).collect()
+            let mut entries = failure.map(Failure::entries).unwrap_or_default();
+            entries.extend(
+                request
+                    .search
+                    .accepted
+                    .get(&test.name)
+                    .into_iter()
+                    .flatten()
+                    .cloned(),
+            );
+            entries.retain(|it| it.fingerprint.is_some());
+            entries
         }));
         let searches = tests
             .iter()
@@ -370,15 +374,11 @@ impl<'a> BinarySearch<'a> {
         );
         let limits = (models.iter().zip(pairs))
             .map(|(model, pair)| (model.id.clone(), self.limits_of(*pair)));
-        let mut accepted = self.request.search.accepted.clone();
-        for (model, pair) in models.iter().zip(pairs) {
-            let own = pair.iter().flat_map(|at| &self.own_failures[*at]);
-            let entries = accepted.entry(model.name.clone()).or_default();
-            entries.extend(own.map(|it| (*it, FaultKinds::default())));
-        }
+        let accepted = (models.iter().zip(pairs))
+            .map(|(model, pair)| (model.name.clone(), self.own_failures_of(*pair)));
         let search = ExploreOptions {
             limits: limits.collect(),
-            accepted,
+            accepted: accepted.collect(),
             ..self.plain_search()
         };
         let results = self.explore_quietly(&models, &search, on_event);
@@ -406,6 +406,10 @@ impl<'a> BinarySearch<'a> {
                 on_event(ExploreEvent::Finished(&mut result));
             }
         }
+    }
+
+    fn own_failures_of(&self, pair: Pair) -> Vec<AcceptedFailure> {
+        pair.map(|at| &self.own_failures[at][..]).concat()
     }
 
     /// Leaves out the pairs that would fail as this one has.
@@ -450,10 +454,7 @@ impl<'a> BinarySearch<'a> {
             return result.outcome == TestOutcome::NotExplored(Unexplored::NotRepeatable);
         }
         let own = result.run.failure.as_ref();
-        let is_of_one_test = |it: u32| pair.iter().any(|at| self.own_failures[*at].contains(&it));
-        if own.is_some_and(|it| {
-            !it.fingerprints.is_empty() && it.all_fingerprints().all(is_of_one_test)
-        }) {
+        if own.is_some_and(|it| it.is_among(&self.own_failures_of(pair))) {
             return false;
         }
         let again = dry_run(

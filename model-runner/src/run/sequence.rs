@@ -5,15 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::path::Path;
 
-use super::accepted::{Panics, is_among};
+use super::accepted::{entries_for_plain_runs, fingerprints};
 use super::plain::{BuildOrdinary, PlainRuns, reported_result};
 use super::{RunOptions, is_wanted};
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{Ended, Termination};
 use crate::process::interrupt::is_interrupted;
-use crate::protocol::failure::FailureKind;
-use crate::protocol::panic_report::{PANIC, returned_error};
+use crate::protocol::failure::{Failure, FailureKind};
+use crate::protocol::failure_text::PANIC_CODE;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
 /// The tests that have not passed in the serial runs, which are made without the scheduler.
@@ -27,8 +28,8 @@ pub struct SerialRuns {
     unsteady: BTreeSet<ModelId>,
     /// The others. They may only be too slow in an unoptimised build, or on the real clock.
     failed_alone: BTreeSet<ModelId>,
-    /// The output of each test that has failed in the order.
-    outputs: BTreeMap<ModelId, String>,
+    /// The failure of each test in the order.
+    failures: BTreeMap<ModelId, Failure>,
 }
 
 impl SerialRuns {
@@ -71,8 +72,8 @@ impl SerialRuns {
         let mut plain = PlainRuns::new(tests, options, Some(build_ordinary));
         let ended = plain.run_in_order(tests[0])?;
         for test in failing(tests, &ended) {
-            let output = output_of(test, &ended.stdout_text());
-            self.outputs.insert(test.id.clone(), output);
+            let failure = failure_of(test, &ended, &options.root);
+            self.failures.insert(test.id.clone(), failure);
             if is_interrupted() {
                 break;
             } else if plain.passes_alone(test) {
@@ -112,21 +113,12 @@ impl SerialRuns {
 
     /// Returns `true` if a test has only accepted failures in its search, and has failed in another way in the order.
     fn has_new_failure(&self, result: &TestResult) -> bool {
-        let output = self.outputs.get(&result.run.id);
-        let Some((output, accepted)) = output.zip(result.run.accepted_failure()) else {
+        let failure = self.failures.get(&result.run.id);
+        let Some((failure, accepted)) = failure.zip(result.run.accepted_failure()) else {
             return false;
         };
-        let kinds: &[FailureKind] = match output.contains(PANIC) {
-            true => &[FailureKind::Panic],
-            false => &[
-                FailureKind::Exit,
-                FailureKind::Deadlock,
-                FailureKind::Signal,
-            ],
-        };
-        let failed = Some(&*result.run.id.path).filter(|_| returned_error(output).is_none());
-        let lines = Panics::read(output, failed).lines();
-        !kinds.iter().any(|kind| is_among(*kind, &lines, accepted))
+        let found = entries_for_plain_runs(Some(accepted));
+        !failure.is_among(&[&found[..], &result.run.exploration.accepted].concat())
     }
 
     /// Returns a note on each test that passes only under the scheduler.
@@ -143,11 +135,25 @@ impl SerialRuns {
     }
 }
 
-/// Returns what libtest has printed of one failed test. It prints nothing if the process hangs or crashes.
-fn output_of(test: &FoundModel, stdout: &str) -> String {
+/// Returns the kind and the fingerprints of one test's failure. libtest prints nothing of it if the process hangs or crashes.
+fn failure_of(test: &FoundModel, ended: &Ended, root: &Path) -> Failure {
+    let stdout = ended.stdout_text();
     let heading = format!("---- {} stdout ----", test.id.path);
     let (_, rest) = stdout.split_once(&heading).unwrap_or_default();
-    rest.split("\n---- ").next().unwrap_or_default().to_owned()
+    let output = rest.split("\n---- ").next().unwrap_or_default();
+    let (kind, code) = match &ended.ending {
+        _ if reported_result(&stdout, &test.id.path) == Some(false) => {
+            (FailureKind::Exit, Some(PANIC_CODE))
+        }
+        Termination::Ended(status) if status.code().is_some() => (FailureKind::Exit, status.code()),
+        Termination::Ended(_) => (FailureKind::Signal, None),
+        _ => (FailureKind::Deadlock, None),
+    };
+    Failure {
+        kind,
+        fingerprints: fingerprints(output, output, code, root),
+        ..Failure::default()
+    }
 }
 
 /// Returns the tests that have failed, crashed or been stopped in a serial run.

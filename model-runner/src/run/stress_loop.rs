@@ -5,18 +5,20 @@
 
 use std::time::{Duration, Instant};
 
-use super::accepted::{Panics, before, is_among, is_listed};
+use super::accepted::{before, entries_for_plain_runs, fingerprints};
 use super::plain::{PlainRuns, run_unscheduled};
 use super::{Job, RunOptions, run_confirmed, start};
 use crate::discover::FoundModel;
 use crate::process::child::{Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
+use crate::protocol::accepted_failure::{AcceptedFailure, FailureClass};
 use crate::protocol::exploration::StressLoop;
-use crate::protocol::explore_request::{ExploreRequest, FALLBACK_VARIABLE, FURTHER_FAILURES_MAX};
+use crate::protocol::explore_request::{FALLBACK_VARIABLE, FURTHER_FAILURES_MAX};
 use crate::protocol::explore_result::WORK_MAX;
 use crate::protocol::failure::{Diagnosis, Failure, FailureKind, UNSCHEDULED};
+use crate::protocol::failure_text::PANIC_CODE;
 use crate::protocol::note::{Note, NoteKind};
-use crate::protocol::panic_report::{PANIC, returned_error};
+use crate::protocol::panic_report::PANIC;
 use crate::protocol::step::StepKind;
 use crate::protocol::subject::Subject;
 use crate::protocol::verdict::Verdict;
@@ -46,8 +48,6 @@ const TIMEOUT_ERRORS: [&str; 2] = [": Elapsed(())", ": Timeout"];
 const N_LISTING_RUNS: u64 = 200;
 /// The number of accepted standstills whose time a loop does not count.
 const N_FREE_STANDSTILLS: u64 = 4;
-/// The exit code after a panic.
-const PANIC_CODE: i32 = 101;
 /// The time for which a test that seems to spin for ever is run without the scheduler.
 pub(super) const SPINNING_TIME: Duration = Duration::from_secs(5);
 
@@ -58,10 +58,9 @@ struct Loop {
     time: Duration,
     /// `true` if any panic is a failure, as for a program that has caught none in its search.
     counts_any_panic: bool,
-    /// The accepted failures that the search has found, after which the loop goes on.
-    accepted: Option<Failure>,
-    /// The request that lists further ones.
-    request: ExploreRequest,
+    /// The accepted failures that the search has found, and all that are accepted. The loop goes on after both.
+    found: Vec<AcceptedFailure>,
+    listed: Vec<AcceptedFailure>,
     /// The number of runs after a new failure.
     n_further: u64,
 }
@@ -73,8 +72,8 @@ impl Loop {
             n_runs: search.n_plain_runs,
             time: TIME_MIN.max(Duration::from_millis(run.exploration.cpu_ms / TIME_DIVISOR)),
             counts_any_panic: run.subject == Subject::Program && !search.bears_panics,
-            accepted: run.accepted_failure().cloned(),
-            request: ExploreRequest::default(),
+            found: entries_for_plain_runs(run.accepted_failure()),
+            listed: Vec::new(),
             n_further: 0,
         }
     }
@@ -82,7 +81,7 @@ impl Loop {
     /// Returns a loop that also goes on after the accepted failures that the search has not found.
     fn past(job: &Job<'_>, run: &ModelRun) -> Loop {
         Loop {
-            request: job.search.clone(),
+            listed: job.search.accepted.clone(),
             ..Loop::after(run)
         }
     }
@@ -90,18 +89,14 @@ impl Loop {
     /// Adds the failure of the last run to a result, unless that or the search has it already.
     fn note(&self, done: &mut StressLoop, mut failure: Failure) {
         failure.execution = done.n_runs;
-        let is_same =
-            |it: &Failure| (it.kind, &it.fingerprints) == (failure.kind, &failure.fingerprints);
-        if (self.accepted.iter()).any(|it| is_among(failure.kind, &failure.panic_lines, it))
-            || done
-                .put_aside
-                .iter()
-                .chain(done.failure.as_deref())
-                .any(is_same)
-        {
+        let earlier = done.put_aside.iter().chain(done.failure.as_deref());
+        let mut known = Vec::from_iter(earlier.flat_map(Failure::entries));
+        known.extend_from_slice(&self.found);
+        if failure.is_among(&known) {
             return;
         }
-        if done.failure.is_none() && !is_listed(&failure, &self.request) {
+        known.extend_from_slice(&self.listed);
+        if done.failure.is_none() && !failure.is_among(&known) {
             done.failure = Some(Box::new(failure));
         } else if done.put_aside.len() < FURTHER_FAILURES_MAX {
             done.put_aside.push(failure);
@@ -137,7 +132,7 @@ pub(super) fn follow_search(job: &Job<'_>, run: &mut ModelRun, options: &RunOpti
 /// Returns `true` if a test that no schedule passes, but one plain run has, fails in a loop of those.
 pub(super) fn fails_too(test: &FoundModel, result: &mut TestResult, options: &RunOptions) -> bool {
     let any_failure = Loop {
-        accepted: None,
+        found: Vec::new(),
         ..Loop::after(&result.run)
     };
     let done = repeat(test, any_failure, options, &mut result.cpu_ms);
@@ -184,7 +179,8 @@ pub(super) fn is_overdue(result: &TestResult) -> bool {
     let exploration = &result.run.exploration;
     let search = exploration.result.unwrap_or_default();
     let expected_ms = search.plain_ms + exploration.cpu_ms / search.n_complete.max(1);
-    let cannot_hang = |accepted: &Failure| !is_among(FailureKind::Deadlock, &[], accepted);
+    let cannot_hang =
+        |accepted: &Failure| (accepted.entries().iter()).all(|it| it.class != FailureClass::Hangs);
     (result.has_passed() || result.run.accepted_failure().is_some_and(cannot_hang))
         && exploration.stress_loop.is_unfinished()
         && Duration::from_millis(expected_ms) * OVERDUE_FACTOR < CONFIRMING_TIME
@@ -237,6 +233,9 @@ pub(super) fn settle(
             cpu_ms: result.cpu_ms,
             ..searched
         };
+        let mut seen = seen.clone();
+        seen.put_aside
+            .extend(accepts_all.then(|| (**first).clone()));
         result.run.exploration.stress_loop = seen;
         return;
     }
@@ -317,13 +316,13 @@ pub(super) fn settle(
 /// Returns a search that goes on after the failures found so far, but ends at a new one even with `--accept`.
 fn past_accepted<'a>(job: &Job<'a>, accepted: Option<&Failure>) -> Job<'a> {
     let mut job = job.clone();
-    let found = accepted.into_iter().flat_map(Failure::all_fingerprints);
-    job.search.accepted.extend(found.map(|it| (it, Vec::new())));
-    // Only a request with an entry gets fingerprints, and this one needs a fault that nobody injects.
+    job.search
+        .accepted
+        .extend(accepted.into_iter().flat_map(Failure::entries));
+    // Only a request with an entry gets fingerprints, and no failure has this one.
     if std::mem::take(&mut job.search.accepts_all) {
-        job.search
-            .accepted
-            .push((UNSCHEDULED, vec!["none".to_owned()]));
+        let unused = AcceptedFailure::all_of(FailureClass::Fails, &[UNSCHEDULED], &[]);
+        job.search.accepted.extend(unused);
     }
     job
 }
@@ -360,11 +359,7 @@ fn without_extras<'a>(job: &Job<'a>) -> Job<'a> {
 
 /// Returns `true` if a failure unwraps a timeout, or panics where the test does with slow threads, as in `slowed`.
 fn may_be_timeout(failure: &Failure, slowed: Option<&Failure>) -> bool {
-    let (_, panic) = failure
-        .diagnosis
-        .output
-        .split_once(PANIC)
-        .unwrap_or_default();
+    let (_, panic) = failure.printed_panics.split_once(PANIC).unwrap_or_default();
     let said = panic.lines().nth(1).unwrap_or_default();
     let is_like_slowed = slowed.is_some_and(|slowed| panics_alike(failure, slowed));
     !matches!(failure.kind, FailureKind::Deadlock | FailureKind::Signal)
@@ -373,7 +368,7 @@ fn may_be_timeout(failure: &Failure, slowed: Option<&Failure>) -> bool {
 
 /// Returns `true` if the first panic of a plain run is at a line at which an execution has panicked, or if neither has.
 fn panics_alike(plain: &Failure, scheduled: &Failure) -> bool {
-    let Some((_, place)) = plain.diagnosis.output.split_once(PANIC) else {
+    let Some((_, place)) = plain.printed_panics.split_once(PANIC) else {
         return scheduled.kind != FailureKind::Panic;
     };
     let panics = scheduled
@@ -424,10 +419,11 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         done.n_runs += 1;
         done.duration = ended.elapsed;
         done.has_ended = matches!(ended.ending, Termination::Ended(_));
-        let Some(failure) = failure_of(test, &ended, &extent, options) else {
+        done.has_stood_still = matches!(ended.ending, Termination::Stopped(Stop::Silent { .. }));
+        let Some(failure) = failure_of(&ended, &extent, options) else {
             continue;
         };
-        if failure.kind == FailureKind::Deadlock && done.n_runs <= N_FREE_STANDSTILLS {
+        if done.has_stood_still && done.n_runs <= N_FREE_STANDSTILLS {
             time += ended.elapsed;
         }
         extent.note(&mut done, failure);
@@ -436,36 +432,25 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
 }
 
 /// Returns the failure of a run, if it has one.
-fn failure_of(
-    test: &FoundModel,
-    ended: &Ended,
-    extent: &Loop,
-    options: &RunOptions,
-) -> Option<Failure> {
+fn failure_of(ended: &Ended, extent: &Loop, options: &RunOptions) -> Option<Failure> {
     let (kind, message) = symptom(ended, extent)?;
-    let thread = test
-        .binary
-        .program
-        .as_ref()
-        .map_or(&*test.id.path, |_| "main");
-    let panics = Panics::read(&ended.panics(), has_ended_by_panic(ended).then_some(thread));
+    let output = without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text();
+    let printed_panics = ended.panics();
+    let code = match &ended.ending {
+        Termination::Ended(status) => status.code(),
+        _ => (kind == FailureKind::Panic).then_some(PANIC_CODE),
+    };
     Some(Failure {
         kind,
         message,
-        fingerprints: panics.fingerprints(&options.root),
-        panic_lines: panics.lines(),
+        fingerprints: fingerprints(&output, &printed_panics, code, &options.root),
+        printed_panics,
         diagnosis: Diagnosis {
-            output: without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text(),
+            output,
             ..Diagnosis::default()
         },
         ..Failure::default()
     })
-}
-
-/// Returns `true` if a run has failed by a panic, and not by an error or exit after one that it expects.
-fn has_ended_by_panic(ended: &Ended) -> bool {
-    matches!(ended.ending, Termination::Ended(status) if status.code() == Some(PANIC_CODE))
-        && returned_error(&ended.stderr_text()).is_none()
 }
 
 /// Returns the way in which a run has failed, if it has. A limit on time or memory fails nothing.

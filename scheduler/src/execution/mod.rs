@@ -50,7 +50,6 @@ pub(crate) use faults::reads_variable;
 pub(crate) use frames::{Access, Values, access, enter, leave};
 pub(crate) use io_errors::step_in_failed_call;
 pub(crate) use policy::{SLICE_SHIFT_MAX, SLICE_STEPS, slice_shift_for};
-pub(crate) use program::PANIC_CODE;
 use sampler::Sampler;
 pub(crate) use scenario::{add_call_event, run_scenario};
 pub(crate) use threads::{CHOICES_MAX, LONG_CHOICES, Wait, step_if_due, step_outside, yield_now};

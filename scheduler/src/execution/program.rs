@@ -4,13 +4,12 @@
 use super::Execution;
 use super::threads::{State, Wait};
 use crate::class::Purpose;
+use crate::failure_text::PANIC_CODE;
 use crate::shared::{Certainty, FRAMES_MAX, Rest, Seen, Stop};
 use crate::source::Source;
 use crate::subject::Subject;
 use crate::sys;
 
-/// The exit code of a Rust program after a panic.
-pub(crate) const PANIC_CODE: i32 = 101;
 /// The work after which a program's set-up is counted, because it may be a loop without an end.
 const SET_UP_WORK_MAX: u64 = 5_000_000;
 

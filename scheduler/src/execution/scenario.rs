@@ -3,10 +3,10 @@
 //!
 //! Replay tokens depend on every number here.
 
-use super::program::PANIC_CODE;
 use super::threads::{Pause, QUIET_STREAK_MAX, State, Wait};
 use super::waits::WAIT_MAX_NS;
 use super::{Execution, switch, with};
+use crate::failure_text::PANIC_CODE;
 use crate::script::{CALLS_MAX, Event, OperationId, Scenario, Start, THREAD_NAMES};
 use crate::shared::{Seen, Stop};
 use crate::sys;

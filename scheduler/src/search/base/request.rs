@@ -5,7 +5,7 @@ use crate::explore_request::ExploreRequest;
 impl ExploreRequest {
     /// Returns `true` if the runner compares the failures with accepted ones, or stores them.
     pub(crate) fn needs_fingerprints(&self) -> bool {
-        self.accepts_all || !self.accepted.is_empty() || !self.accepted_kinds.is_empty()
+        self.accepts_all || !self.accepted.is_empty()
     }
 
     /// Returns `true` if a search of scenarios goes on after a failure.

@@ -3,7 +3,9 @@
 
 use super::fault_verdict::{Harm, Victim};
 use super::run::{Ending, Run};
-use crate::panic_report::{Panic, read_panics, returned_error};
+use crate::accepted_failure::FailureClass;
+use crate::failure_text::{MISSING_PANIC, of_ending, of_exit_code};
+use crate::panic_report::{PANIC, Panic, lacks_panic, own_panics, read_panics, returned_error};
 use crate::script::ViolationKind;
 use crate::search::base::output::failed_test;
 use crate::search::base::places::Place;
@@ -20,6 +22,8 @@ pub(crate) struct Symptom {
     subject: &'static str,
     /// The last panic other than the failure itself, and the first, which has often caused the rest.
     earlier_panics: Vec<Panic>,
+    /// One panic for each place, even after the test's own.
+    pub(crate) own_panics: Vec<Panic>,
 }
 
 enum Kind {
@@ -56,7 +60,7 @@ impl Symptom {
                     last.filter(|_| signal == Signal::ABORT).map(str::to_owned),
                 )
             }
-            _ if output.contains("test did not panic as expected") => Kind::MissingPanic,
+            _ if lacks_panic(output) => Kind::MissingPanic,
             (_, Some(error), _) => Kind::Error(error.to_owned()),
             (_, None, Some(panic)) => Kind::Panic(panic.clone()),
             (Ending::Failed(code), None, None) => Kind::Exit(code),
@@ -69,8 +73,12 @@ impl Symptom {
         let mut earlier_panics = Vec::from_iter(panics.pop());
         earlier_panics.extend(panics.into_iter().next());
         earlier_panics.dedup_by(|a, b| a.place == b.place);
+        let mut own_panics = own_panics(output);
+        own_panics.sort_by(|a, b| a.place.cmp(&b.place));
+        own_panics.dedup_by(|a, b| a.place == b.place);
         Symptom {
             kind,
+            own_panics,
             subject: if test == MAIN { "`main`" } else { "the test" },
             earlier_panics,
         }
@@ -134,30 +142,24 @@ impl Symptom {
         causes
     }
 
-    /// Returns the end of a process that has neither hung nor failed by a panic, in words that name no value.
-    pub(crate) fn ending(&self) -> Option<String> {
+    /// Returns the fingerprint of the end of a process that has neither hung nor failed by a panic.
+    pub(crate) fn fingerprint_of_ending(&self) -> Option<u32> {
         Some(match &self.kind {
             Kind::Panic(_) => return None,
-            Kind::Error(error) => error.clone(),
-            Kind::Exit(code) => format!("Exit{code}"),
-            Kind::Killed(signal, _) => signal_name(*signal).to_string(),
-            _ => self.id().to_owned(),
+            Kind::Error(error) => of_ending(error),
+            Kind::Exit(code) => of_exit_code(*code),
+            Kind::Killed(signal, _) => of_ending(&signal_name(*signal).to_string()),
+            Kind::MissingPanic => of_ending(MISSING_PANIC),
+            _ => of_ending(self.id()),
         })
     }
 
-    /// Returns the panics, without those at a lock that another has poisoned.
-    pub(crate) fn own_panics(&self) -> impl Iterator<Item = &Panic> {
-        let last = match &self.kind {
-            Kind::Panic(panic) => Some(panic),
-            _ => None,
-        };
-        let all = last.into_iter().chain(&self.earlier_panics);
-        all.filter(|panic| !panic.is_at_poison())
-    }
-
-    /// Returns the places of those, as `std` prints them before the column.
-    pub(crate) fn panic_lines(&self) -> Vec<String> {
-        Vec::from_iter(self.own_panics().map(Panic::printed_line))
+    pub(crate) fn class(&self) -> FailureClass {
+        match self.id() {
+            "deadlock" | "livelock" => FailureClass::Hangs,
+            "signal" => FailureClass::Crashes,
+            _ => FailureClass::Fails,
+        }
     }
 
     /// Describes the failure. `stuck` has the names of the tasks that never end.
@@ -222,12 +224,14 @@ fn signal_name(signal: Signal) -> String {
     }
 }
 
-/// Returns the panics up to the last one of a test, or of the first in a pair to fail.
+/// Returns the panics up to the last one of a test, or of the first in a pair to fail. Later ones mostly follow from it.
 fn panics(output: &str, test: &str) -> Vec<Panic> {
     let test = failed_test(output, test)
         .and_then(|at| test_paths(test).nth(at))
         .unwrap_or(test);
-    read_panics(output, Some(test))
+    let last_of_test = output.rfind(&format!("thread '{test}' "));
+    let n_panics = last_of_test.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
+    read_panics(output).into_iter().take(n_panics).collect()
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::rc::Rc;
 
 use super::Oracle;
-use crate::execution::PANIC_CODE;
+use crate::failure_text::PANIC_CODE;
 use crate::script::{self, History, List, State, Verdict, Violation, ViolationKind};
 use crate::search::base::notes::LimitReached;
 use crate::search::base::token::Schedule;

@@ -2,9 +2,8 @@
 //!
 //! Such a failure is put aside, and is reported only if the rest of the search has passed.
 
-use std::collections::BTreeSet;
-
 use super::{Halt, Search};
+use crate::accepted_failure::AcceptedFailure;
 use crate::explore_request::FURTHER_FAILURES_MAX;
 use crate::search::executor::budget::Stage;
 use crate::search::executor::run::{Ending, Run};
@@ -18,7 +17,7 @@ const N_SAMPLES: u64 = 200;
 /// A failure after which the search has gone on.
 pub(super) struct PutAside {
     run: Run,
-    fingerprints: BTreeSet<u32>,
+    entries: Vec<AcceptedFailure>,
     is_regression: bool,
 }
 
@@ -31,30 +30,29 @@ impl Search<'_> {
             return false;
         }
         let output = self.oracle.runs.server.output();
-        let kind = Symptom::of_run(run, &output, &self.settings.test).id();
+        let class = Symptom::of_run(run, &output, &self.settings.test).class();
         let Some((_, fingerprints)) = nearby::fingerprinted(&mut self.oracle, run) else {
             return false;
         };
-        let faults = kinds_of_faults(run);
-        let is_known = |fingerprint: &u32| {
-            self.put_aside.iter().any(|known| {
-                let known_faults = kinds_of_faults(&known.run);
-                known.fingerprints.contains(fingerprint)
-                    && known_faults.iter().all(|it| faults.contains(it))
-            })
+        let fingerprints = Vec::from_iter(fingerprints);
+        let faults = Vec::from_iter(run.injected_faults.iter().map(|it| it.point.kind().id()));
+        let entries = AcceptedFailure::all_of(class, &fingerprints, &faults);
+        let is_known = |it: &AcceptedFailure| {
+            self.put_aside
+                .iter()
+                .any(|known| it.is_among(&known.entries))
         };
-        if fingerprints.iter().all(is_known) {
+        if entries.iter().all(is_known) {
             return true;
         }
-        let is_listed = fingerprints.iter().all(|it| request.lists(*it, &faults));
-        let is_accepted = is_listed || request.accepts_kind(kind, &faults);
+        let is_accepted = entries.iter().all(|it| it.is_among(&request.accepted));
         let is_full = self.put_aside.len() == FURTHER_FAILURES_MAX;
         if is_full || !(is_accepted || request.accepts_all) {
             return is_accepted;
         }
         self.put_aside.push(PutAside {
             run: run.clone(),
-            fingerprints,
+            entries,
             is_regression,
         });
         true
@@ -114,8 +112,4 @@ impl Search<'_> {
         self.oracle.run(&failed.schedule);
         Err(Halt::Failed(Box::new(failed)))
     }
-}
-
-fn kinds_of_faults(run: &Run) -> Vec<&'static str> {
-    Vec::from_iter(run.injected_faults.iter().map(|it| it.point.kind().id()))
 }

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use super::signature::Kind;
 use super::steps::{Row, StepKind};
-use crate::failure_text::{bare_statement, gist, of_panic};
+use crate::failure_text::{PANIC_CODE, bare_statement, of_exit_code, of_panic};
 use crate::hash::hash_of;
 use crate::search::base::places::{Place, Places};
-use crate::search::executor::run::Run;
+use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
 use crate::shared::Actor;
 
@@ -29,12 +29,12 @@ pub(crate) fn fingerprints(
     let code_of = |rows: Vec<&Row>| {
         BTreeSet::from_iter(rows.iter().filter_map(|row| code_at(&row.call.place)))
     };
-    let mut texts = match (kind, run.violation()) {
+    let texts = match (kind, run.violation()) {
         (_, Some((violation, _))) => {
             let operation = run.scenario().calls()[violation.call_idx].operation;
             BTreeSet::from([operation.0.to_string()])
         }
-        (Kind::Exit | Kind::Signal, _) => symptom.ending().map(gist).into_iter().collect(),
+        (Kind::Exit | Kind::Signal, _) => BTreeSet::new(),
         // The same statements can form another cycle.
         (Kind::Cycle, _) => BTreeSet::from([code_of(in_cycle(rows)).into_iter().collect()]),
         (Kind::Wait | Kind::Livelock, _) => code_of(last_steps(run.main_waiter(), rows)),
@@ -43,13 +43,22 @@ pub(crate) fn fingerprints(
             place.and_then(code_at).into_iter().collect()
         }
     };
-    for panic in symptom.own_panics() {
-        texts.insert(of_panic(panic, places.source(&panic.place.0)));
+    let mut all = BTreeSet::from_iter(texts.iter().map(|text| hash_of(kind as u64, text)));
+    for panic in &symptom.own_panics {
+        all.insert(of_panic(panic, places.source(&panic.place.0)));
     }
-    if texts.is_empty() {
-        texts.insert(String::new());
+    if matches!(kind, Kind::Exit | Kind::Signal) && run.violation().is_none() {
+        all.extend(symptom.fingerprint_of_ending());
+        if let Ending::Failed(code) = run.ending
+            && code != PANIC_CODE
+        {
+            all.insert(of_exit_code(code));
+        }
     }
-    BTreeSet::from_iter(texts.iter().map(|text| hash_of(kind as u64, text)))
+    if all.is_empty() {
+        all.insert(hash_of(kind as u64, ""));
+    }
+    all
 }
 
 /// Returns the waits of those who hold what another waits for. The bystanders vary with the schedule.

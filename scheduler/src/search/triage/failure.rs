@@ -233,7 +233,6 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
     }
     line["further"] = json!(oracle.further_failures);
     line["has_passed_otherwise"] = json!(oracle.has_passed_otherwise);
-    line["panic_lines"] = json!(symptom.panic_lines());
     line["fingerprints"] = json!(table.fingerprints);
     if let Some(harm) = run.harm() {
         line["harm"] = json!(harm.id());

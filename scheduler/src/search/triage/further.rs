@@ -16,7 +16,6 @@ pub(crate) fn add(oracle: &mut Oracle<'_>, run: &Run) {
     );
     let mut report = json!({
         "kind": symptom.id(), "message": symptom.message(&[]), "scenario": scenario::describe(oracle, run),
-        "panic_lines": symptom.panic_lines(),
         "faults": faults::injected_faults_to_json(&mut oracle.runs.places, &run.injected_faults),
     });
     if let Some((_, fingerprints)) = nearby::fingerprinted(oracle, run) {
