@@ -2,7 +2,7 @@
 //! must not change. The scheduler includes this file.
 
 use super::hash::hash_of;
-use super::panic_report::Panic;
+use super::panic_report::{Panic, lacks_panic, last_error};
 
 /// The number of lines that are read of one statement.
 const STATEMENT_LINES_MAX: usize = 12;
@@ -11,11 +11,13 @@ const STATEMENT_LINES_MAX: usize = 12;
 pub(crate) const EXIT_SEED: u8 = b'x';
 /// The exit code after a panic.
 pub(crate) const PANIC_CODE: i32 = 101;
-/// The ending of a test that should have panicked.
-pub(crate) const MISSING_PANIC: &str = "other";
 
-/// Returns the fingerprint of a panic. `source` is that of its file, if the file is the user's.
+/// Returns the fingerprint of a panic. `source` is that of its file, if that can be read.
 pub(crate) fn of_panic(panic: &Panic, source: Option<String>) -> u32 {
+    // The schedule decides who meets a poisoned lock.
+    if panic.is_at_poison() {
+        return of_ending("poisoned");
+    }
     let code = source.and_then(|source| bare_statement(&source, panic.place.1 as usize));
     let code = code.unwrap_or_else(|| gist(panic.first_line()));
     hash_of(EXIT_SEED.into(), &format!("panic {code}"))
@@ -26,8 +28,14 @@ pub(crate) fn of_ending(words: &str) -> u32 {
     hash_of(EXIT_SEED.into(), &gist(words))
 }
 
-pub(crate) fn of_exit_code(code: i32) -> u32 {
-    of_ending(&format!("Exit{code}"))
+/// Returns the further fingerprints of a process that has ended with an exit code, after these panics.
+pub(crate) fn of_exit(output: &str, code: i32, panics: &[Panic]) -> Vec<u32> {
+    let error = lacks_panic(output)
+        .then_some("no panic")
+        .or(last_error(output));
+    let is_explained = code == PANIC_CODE && (error.is_some() || !panics.is_empty());
+    let exit = (!is_explained).then(|| of_ending(&format!("Exit{code}")));
+    error.map(of_ending).into_iter().chain(exit).collect()
 }
 
 /// Returns a line without its spaces, from the start of its chain of calls to its closing parenthesis.

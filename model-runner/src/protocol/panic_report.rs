@@ -43,6 +43,11 @@ impl Panic {
         self.message.lines().next().unwrap_or_default()
     }
 
+    /// Returns `true` if it unwraps the error of a poisoned lock.
+    pub(crate) fn is_at_poison(&self) -> bool {
+        self.first_line().contains(POISONED)
+    }
+
     /// Returns `true` if it unwraps the error of a call that the kernel seems to lack, which is the tool's doing.
     pub(crate) fn is_at_refusal(&self) -> bool {
         self.first_line().contains(REFUSED_CALL)
@@ -58,11 +63,14 @@ pub(crate) fn read_panics(output: &str) -> Vec<Panic> {
         .collect()
 }
 
-/// Returns them without those that follow from a poisoned lock or from the tool. Any other may have failed the test, since
-/// `resume_unwind` prints nothing.
+/// Returns one for each place, without those that are the tool's doing. Any may have failed the test, since `resume_unwind`
+/// prints nothing.
 pub(crate) fn own_panics(output: &str) -> Vec<Panic> {
     let mut panics = read_panics(output);
-    panics.retain(|panic| !panic.first_line().contains(POISONED) && !panic.is_at_refusal());
+    panics.retain(|panic| !panic.is_at_refusal());
+    let key = |panic: &Panic| (panic.place.clone(), panic.is_at_poison());
+    panics.sort_by_key(key);
+    panics.dedup_by_key(|panic| key(panic));
     panics
 }
 
@@ -76,11 +84,11 @@ pub(crate) fn is_result_line(line: &str) -> bool {
     line.starts_with("test ") && (line.ends_with(" ... ok") || line.ends_with(" ... FAILED"))
 }
 
-/// Returns the error that `Termination::report` has printed for the test function.
-pub(crate) fn returned_error(output: &str) -> Option<&str> {
-    let (before, rest) = output.rsplit_once("Error: ")?;
-    let begins_line = before.is_empty() || before.ends_with('\n') || before.ends_with("... ");
-    rest.lines()
-        .next()
-        .filter(|_| begins_line && !rest.contains(PANIC))
+/// Returns the last text that may be a returned error. Other output may precede it in its line.
+pub(crate) fn last_error(output: &str) -> Option<&str> {
+    let after_panics = match output.rsplit_once(PANIC) {
+        Some((_, report)) => report.splitn(3, '\n').nth(2)?,
+        None => output,
+    };
+    (after_panics.lines().rev()).find_map(|line| Some(line.split_once("Error: ")?.1))
 }

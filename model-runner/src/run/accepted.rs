@@ -1,13 +1,13 @@
 //! Tells whether a run without the scheduler has failed in a way that is accepted. Such a run has no steps, so only its
 //! output and its exit code say where it failed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::protocol::accepted_failure::{AcceptedFailure, FailureClass};
 use crate::protocol::failure::{Failure, UNSCHEDULED};
-use crate::protocol::failure_text::{MISSING_PANIC, PANIC_CODE, of_ending, of_exit_code, of_panic};
-use crate::protocol::panic_report::{lacks_panic, own_panics, returned_error};
+use crate::protocol::failure_text::{of_exit, of_panic};
+use crate::protocol::panic_report::{Panic, own_panics};
 use crate::protocol::scenario::FurtherFailure;
 use crate::protocol::verdict::Verdict;
 use crate::results::test_result::{TestOutcome, TestResult};
@@ -16,25 +16,9 @@ use crate::results::test_result::{TestOutcome, TestResult};
 /// search gives that failure the same.
 pub(super) fn fingerprints(output: &str, panics: &str, code: Option<i32>, root: &Path) -> Vec<u32> {
     let panics = own_panics(panics);
-    let places = BTreeMap::from_iter(panics.iter().map(|panic| (&panic.place, panic)));
-    let mut all = BTreeSet::from_iter(places.into_values().map(|panic| {
-        // Only the files of the workspace have relative paths.
-        let file = Some(Path::new(&panic.place.0)).filter(|file| file.is_relative());
-        of_panic(
-            panic,
-            file.and_then(|file| std::fs::read_to_string(root.join(file)).ok()),
-        )
-    }));
-    match code {
-        None => all.extend([UNSCHEDULED]),
-        Some(_) if lacks_panic(output) => all.extend([of_ending(MISSING_PANIC)]),
-        Some(code) => {
-            all.extend(returned_error(output).map(of_ending));
-            if all.is_empty() || ![0, PANIC_CODE].contains(&code) {
-                all.insert(of_exit_code(code));
-            }
-        }
-    }
+    let source = |panic: &Panic| std::fs::read_to_string(root.join(&panic.place.0)).ok();
+    let mut all = BTreeSet::from_iter(panics.iter().map(|panic| of_panic(panic, source(panic))));
+    all.extend(code.map_or(vec![UNSCHEDULED], |code| of_exit(output, code, &panics)));
     Vec::from_iter(all)
 }
 
@@ -94,6 +78,7 @@ fn each_of(failure: &Failure) -> Vec<FurtherFailure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::failure_text::PANIC_CODE;
 
     #[test]
     fn an_expected_panic_does_not_stand_for_the_end_of_its_run() {
@@ -103,6 +88,13 @@ mod tests {
             ("thread 'w' panicked at a.rs:2:5:\nlost\n", Some(PANIC_CODE)),
             ("Error: Full\n", Some(PANIC_CODE)),
             ("Error: Empty\n", Some(PANIC_CODE)),
+            (".Error: Busy\n", Some(PANIC_CODE)),
+            ("Error: ReadError: again\n", Some(PANIC_CODE)),
+            ("Error: WriteError: again\n", Some(PANIC_CODE)),
+            (
+                "thread 't' panicked at a.rs:3:5:\nPoisonError { .. }\n",
+                Some(PANIC_CODE),
+            ),
             ("", Some(3)),
             ("", None),
         ];

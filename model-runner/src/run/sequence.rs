@@ -92,7 +92,7 @@ impl SerialRuns {
     /// Withdraws the pass of a test that `cargo test` would fail.
     pub fn correct(&self, result: &mut TestResult) {
         let reason = match &result.run.id {
-            id if self.has_new_failure(result) && !self.failed_alone.contains(id) => {
+            _ if self.has_new_failure(result) => {
                 "it has a failure that is not accepted when the selected tests run one after another"
             }
             _ if !result.has_passed() => return,

@@ -434,19 +434,32 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
 /// Returns the failure of a run, if it has one.
 fn failure_of(ended: &Ended, extent: &Loop, options: &RunOptions) -> Option<Failure> {
     let (kind, message) = symptom(ended, extent)?;
-    let output = without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text();
-    let printed_panics = ended.panics();
-    let code = match &ended.ending {
-        Termination::Ended(status) => status.code(),
-        _ => (kind == FailureKind::Panic).then_some(PANIC_CODE),
+    let (stdout, stderr, printed_panics) =
+        (ended.stdout_text(), ended.stderr_text(), ended.panics());
+    let fingerprints = if extent.counts_any_panic && kind == FailureKind::Panic {
+        // The search of such a program ends at its first panic.
+        let end = printed_panics.match_indices(PANIC).nth(1);
+        let first = &printed_panics[..end.map_or(printed_panics.len(), |(at, _)| at)];
+        fingerprints("", first, Some(PANIC_CODE), &options.root)
+    } else {
+        let code = match &ended.ending {
+            Termination::Ended(status) => status.code(),
+            _ => None,
+        };
+        fingerprints(
+            &format!("{stdout}{stderr}"),
+            &printed_panics,
+            code,
+            &options.root,
+        )
     };
     Some(Failure {
         kind,
         message,
-        fingerprints: fingerprints(&output, &printed_panics, code, &options.root),
+        fingerprints,
         printed_panics,
         diagnosis: Diagnosis {
-            output,
+            output: without_harness(&stdout).to_owned() + &stderr,
             ..Diagnosis::default()
         },
         ..Failure::default()

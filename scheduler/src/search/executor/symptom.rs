@@ -4,8 +4,8 @@
 use super::fault_verdict::{Harm, Victim};
 use super::run::{Ending, Run};
 use crate::accepted_failure::FailureClass;
-use crate::failure_text::{MISSING_PANIC, of_ending, of_exit_code};
-use crate::panic_report::{PANIC, Panic, lacks_panic, own_panics, read_panics, returned_error};
+use crate::failure_text::{of_ending, of_exit};
+use crate::panic_report::{PANIC, Panic, lacks_panic, own_panics, read_panics};
 use crate::script::ViolationKind;
 use crate::search::base::output::failed_test;
 use crate::search::base::places::Place;
@@ -24,6 +24,8 @@ pub(crate) struct Symptom {
     earlier_panics: Vec<Panic>,
     /// One panic for each place, even after the test's own.
     pub(crate) own_panics: Vec<Panic>,
+    /// The fingerprints of the exit code, the returned error or the signal.
+    pub(crate) of_ending: Vec<u32>,
 }
 
 enum Kind {
@@ -73,12 +75,16 @@ impl Symptom {
         let mut earlier_panics = Vec::from_iter(panics.pop());
         earlier_panics.extend(panics.into_iter().next());
         earlier_panics.dedup_by(|a, b| a.place == b.place);
-        let mut own_panics = own_panics(output);
-        own_panics.sort_by(|a, b| a.place.cmp(&b.place));
-        own_panics.dedup_by(|a, b| a.place == b.place);
+        let own_panics = own_panics(&without_expected(output, test));
+        let of_ending = match ending {
+            Ending::Failed(code) => of_exit(output, code, &own_panics),
+            Ending::Killed(signal) => vec![of_ending(&signal_name(signal).to_string())],
+            _ => Vec::new(),
+        };
         Symptom {
             kind,
             own_panics,
+            of_ending,
             subject: if test == MAIN { "`main`" } else { "the test" },
             earlier_panics,
         }
@@ -140,18 +146,6 @@ impl Symptom {
             causes.push((panic.message.clone(), Some(&panic.place)));
         }
         causes
-    }
-
-    /// Returns the fingerprint of the end of a process that has neither hung nor failed by a panic.
-    pub(crate) fn fingerprint_of_ending(&self) -> Option<u32> {
-        Some(match &self.kind {
-            Kind::Panic(_) => return None,
-            Kind::Error(error) => of_ending(error),
-            Kind::Exit(code) => of_exit_code(*code),
-            Kind::Killed(signal, _) => of_ending(&signal_name(*signal).to_string()),
-            Kind::MissingPanic => of_ending(MISSING_PANIC),
-            _ => of_ending(self.id()),
-        })
     }
 
     pub(crate) fn class(&self) -> FailureClass {
@@ -222,6 +216,35 @@ fn signal_name(signal: Signal) -> String {
         Signal::ABORT => "an abort".to_owned(),
         _ => format!("signal {signal}"),
     }
+}
+
+/// Returns the error that `Termination::report` has printed for the test function.
+fn returned_error(output: &str) -> Option<&str> {
+    let (before, rest) = output.rsplit_once("Error: ")?;
+    let begins_line = before.is_empty() || before.ends_with('\n') || before.ends_with("... ");
+    rest.lines()
+        .next()
+        .filter(|_| begins_line && !rest.contains(PANIC))
+}
+
+/// Returns an output without the panics of a pair's test that has passed, and so has expected them.
+fn without_expected(output: &str, pair: &str) -> String {
+    let has_passed = |path: &&str| {
+        let start = format!("test {path} ");
+        (output.lines()).any(|line| line.starts_with(&start) && line.ends_with(" ... ok"))
+    };
+    let Some(passed) = test_paths(pair)
+        .filter(|path| *path != pair)
+        .find(has_passed)
+    else {
+        return output.to_owned();
+    };
+    let start = format!("thread '{passed}' ");
+    String::from_iter(
+        output
+            .split_inclusive('\n')
+            .filter(|line| !line.starts_with(&start)),
+    )
 }
 
 /// Returns the panics up to the last one of a test, or of the first in a pair to fail. Later ones mostly follow from it.

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use super::signature::Kind;
 use super::steps::{Row, StepKind};
-use crate::failure_text::{PANIC_CODE, bare_statement, of_exit_code, of_panic};
+use crate::failure_text::{bare_statement, of_panic};
 use crate::hash::hash_of;
 use crate::search::base::places::{Place, Places};
-use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::run::Run;
 use crate::search::executor::symptom::Symptom;
 use crate::shared::Actor;
 
@@ -47,14 +47,7 @@ pub(crate) fn fingerprints(
     for panic in &symptom.own_panics {
         all.insert(of_panic(panic, places.source(&panic.place.0)));
     }
-    if matches!(kind, Kind::Exit | Kind::Signal) && run.violation().is_none() {
-        all.extend(symptom.fingerprint_of_ending());
-        if let Ending::Failed(code) = run.ending
-            && code != PANIC_CODE
-        {
-            all.insert(of_exit_code(code));
-        }
-    }
+    all.extend(&symptom.of_ending);
     if all.is_empty() {
         all.insert(hash_of(kind as u64, ""));
     }
