@@ -108,12 +108,18 @@ impl Scope {
         }
         let files = versions(&texts);
         let name = |path: &str| path.rsplit('/').next().unwrap_or_default().to_owned();
-        // Such a file may be a submodule, a setting of cargo, or data whose name is computed.
+        // Code may reach a file through its folder, whoever else names it. A submodule may have any name.
         let is_unplaced = |path: &&String| {
             let is_submodule = repository_root(root).is_some_and(|top| top.join(path).is_dir());
+            let is_named = || {
+                path.rsplit('/')
+                    .take(2)
+                    .any(|part| is_named_in(&files, part))
+            };
+            let is_own = OWN_FILES.iter().any(|end| path.ends_with(end));
             is_submodule
                 || path.split('/').any(|folder| folder == ".cargo")
-                || !(is_inert(path) || is_named_in(&files, &name(path)))
+                || !(is_own || (is_document(path) && !is_named()))
         };
         if let Some(path) = change.data_files.iter().chain(foreign).find(is_unplaced) {
             return Ok(Scope::All(path.clone()));
@@ -222,19 +228,18 @@ fn versions(texts: &Texts) -> Vec<FileVersions<'_>> {
     }))
 }
 
-/// Returns `true` for the path of a file that concerns only the code which names it.
-fn is_inert(path: &str) -> bool {
+/// Returns `true` for the path of a document that is unlikely to be data.
+fn is_document(path: &str) -> bool {
     let path = path.to_lowercase();
     let (folders, name) = path.rsplit_once('/').unwrap_or(("", &path));
     let is_document = match Path::new(name).extension().and_then(|it| it.to_str()) {
         Some(extension) if extension != "txt" => DOCUMENTS.contains(&extension),
         _ => PLAIN_DOCUMENTS.iter().any(|start| name.starts_with(start)),
     };
-    OWN_FILES.iter().any(|end| name.ends_with(end))
-        || is_document
-            && !folders
-                .split('/')
-                .any(|folder| DATA_FOLDERS.contains(&folder))
+    is_document
+        && !folders
+            .split('/')
+            .any(|folder| DATA_FOLDERS.contains(&folder))
 }
 
 /// Returns the text of a file, which is empty if the change has deleted it.

@@ -111,6 +111,10 @@ fn a_change_that_cannot_be_placed_selects_all_tests_and_a_document_none() {
     let shop = shop("explore-since-unplaced");
     shop.write("build.rs", "mod tables;\nfn main() { tables::write() }")
         .write("tables.rs", "pub fn write() {}")
+        .write(
+            "src/main.rs",
+            r#"fn main() { print!("{:?}", ["cases/one.txt", "templates/{name}.md"]) }"#,
+        )
         .commit();
     shop.write("docs/Guide.MD", "Sell.")
         .write("LICENSE-MIT", "");
@@ -120,6 +124,8 @@ fn a_change_that_cannot_be_placed_selects_all_tests_and_a_document_none() {
         ("settings/test.txt", "quick"),
         (".cargo/config.toml", "[build]"),
         ("notices.json", "[]"),
+        ("cases/one.txt", "A test may walk this folder."),
+        ("templates/hello.md", "Hello."),
         ("tests/fixtures/page.md", "A page."),
         ("tests/fixtures/input.rs", "fn main() {}"),
     ] {

@@ -10,6 +10,23 @@ use interlock_source::{Function, Workspace, in_pool};
 use super::{Role, Trace};
 use crate::base::item_head::head;
 
+/// The attributes that change no code.
+const INERT_ATTRIBUTES: [&str; 6] = ["allow", "deny", "doc", "expect", "forbid", "warn"];
+/// The derived traits that do not read documentation. Others make messages or `--help` from it.
+const PLAIN_DERIVES: [&str; 11] = [
+    "Clone",
+    "Copy",
+    "Debug",
+    "Default",
+    "Deserialize",
+    "Eq",
+    "Hash",
+    "Ord",
+    "PartialEq",
+    "PartialOrd",
+    "Serialize",
+];
+
 /// A source file of the workspace.
 pub struct FileVersions<'a> {
     /// The path from the workspace's root.
@@ -32,7 +49,10 @@ pub fn changed_code<'f>(
     let mut changed = Vec::new();
     let mut names = BTreeSet::from_iter(data_files.iter().cloned());
     for file in files.iter().filter(|file| file.text != file.old_text) {
-        let (old_items, items) = (written_items(file.old_text), written_items(file.text));
+        let (old_items, items) = (compared_items(file.old_text), compared_items(file.text));
+        if !is_placeable(&old_items, &items, file) {
+            return Err(file.path.to_owned());
+        }
         for item in items
             .iter()
             .filter(|item| !has_like(&old_items, item) && head(item).0 != "use")
@@ -65,17 +85,9 @@ pub fn changed_code<'f>(
             }
         }
         for gone in old_items.iter().filter(|old| !has_like(&items, old)) {
-            let mut siblings = items.iter().filter(|item| item.owners == gone.owners);
+            let siblings = items.iter().filter(|item| item.owners == gone.owners);
             let has_namesake = siblings.clone().any(|item| head(item) == head(gone));
             match head(gone).0 {
-                // The module has another `cfg` or `path`.
-                "mod"
-                    if siblings.any(|item| {
-                        head(item) == head(gone) && item.attributes != gone.attributes
-                    }) =>
-                {
-                    return Err(file.path.to_owned());
-                }
                 "use" if siblings.clone().next().is_some() => {
                     let kept = BTreeSet::from_iter(
                         siblings
@@ -97,7 +109,8 @@ pub fn changed_code<'f>(
                     let lost = implementing_type(gone).into_iter().chain([head(gone).1]);
                     names.extend(lost.map(str::to_owned));
                 }
-                _ => {}
+                "fn" | "use" => {}
+                _ => names.extend(defined_names(gone).into_iter().map(str::to_owned)),
             }
         }
     }
@@ -107,12 +120,57 @@ pub fn changed_code<'f>(
     Ok(changed)
 }
 
-/// Returns `true` if some code has the name of a data file in a string.
+/// Returns the items of a text. One whose macro may read its documentation has that among its attributes.
+fn compared_items(text: &str) -> Vec<WrittenItem<'_>> {
+    let is_foreign_derive = |attribute: &&str| {
+        let mut words = attribute.split(|char: char| !char.is_alphanumeric());
+        attribute.contains("derive")
+            && words.any(|it| it.starts_with(char::is_uppercase) && !PLAIN_DERIVES.contains(&it))
+    };
+    let is_inert =
+        |it: &str| INERT_ATTRIBUTES.contains(&it.split(['(', '=']).next().unwrap_or(it).trim());
+    let mut items = written_items(text);
+    for item in &mut items {
+        item.outer_attributes.retain(|it| !is_inert(it));
+        if head(item).0 == "!" || item.attributes.iter().any(is_foreign_derive) {
+            let lines = text[item.bytes.clone()].lines().map(str::trim);
+            item.attributes
+                .extend(lines.filter(|line| line.starts_with("///")));
+        }
+    }
+    items
+}
+
+/// Returns `true` if each change in a file has its effect in its own lines, or where its names are used.
+fn is_placeable(
+    old_items: &[WrittenItem<'_>],
+    items: &[WrittenItem<'_>],
+    file: &FileVersions<'_>,
+) -> bool {
+    let has_known_effect = |item: &WrittenItem<'_>| match head(item) {
+        ("fn" | "use", _) | ("!", "thread_local" | "lazy_static") => true,
+        ("!" | "trait", _) => false,
+        _ => !defined_names(item).is_empty(),
+    };
+    // Another `cfg` of an owner may bring in or leave out any code.
+    let has_same_owners = |item: &WrittenItem<'_>| {
+        let mut earlier = old_items.iter().filter(|old| is_like(old, item)).peekable();
+        earlier.peek().is_none() || earlier.any(|old| old.outer_attributes == item.outer_attributes)
+    };
+    let mut added = items.iter().filter(|item| !has_like(old_items, item));
+    let mut gone = old_items.iter().filter(|old| !has_like(items, old));
+    // The items of a new module are all new, and only changed code can name them.
+    (file.old_text.is_empty() || added.all(|item| has_known_effect(item) || head(item).0 == "mod"))
+        && gone.all(has_known_effect)
+        && items.iter().all(has_same_owners)
+}
+
+/// Returns `true` if some code has the name of a file or folder in a string, as a whole part of a path.
 #[must_use]
 pub fn is_named_in(files: &[FileVersions<'_>], name: &str) -> bool {
-    let has_string = |item: &WrittenItem<'_>| {
-        (item.tokens.iter()).any(|token| token.contains('"') && mentions(token, name))
-    };
+    let has_part =
+        |token: &&str| token.contains('"') && token.split(['"', '/']).any(|part| part == name);
+    let has_string = |item: &WrittenItem<'_>| item.tokens.iter().any(has_part);
     let mut files = files.iter().filter(|file| file.text.contains(name));
     files.any(|file| written_items(file.text).iter().any(has_string))
 }
@@ -192,10 +250,12 @@ fn has_new_module(files: &[FileVersions<'_>], name: &str) -> bool {
 }
 
 fn has_like(items: &[WrittenItem<'_>], item: &WrittenItem<'_>) -> bool {
-    items.iter().any(|other| {
-        (&other.tokens, &other.attributes, &other.owners)
-            == (&item.tokens, &item.attributes, &item.owners)
-    })
+    items.iter().any(|other| is_like(other, item))
+}
+
+fn is_like(item: &WrittenItem<'_>, other: &WrittenItem<'_>) -> bool {
+    (&other.tokens, &other.attributes, &other.owners)
+        == (&item.tokens, &item.attributes, &item.owners)
 }
 
 fn lines_of(file: &FileVersions<'_>, item: &WrittenItem<'_>) -> SourceLines {
@@ -221,16 +281,33 @@ fn defined_names<'t>(item: &WrittenItem<'t>) -> Vec<&'t str> {
         .take_while(|word| **word != "fn")
         .any(|word| *word == "const");
     let mut names = match head(item) {
-        ("const" | "enum" | "macro_rules" | "static" | "struct" | "type", name) => vec![name],
+        ("const" | "static" | "struct" | "type", name) => vec![name],
+        // A glob imports the variants without the name of their type.
+        ("enum", name) => [vec![name], after(&["{", ",", "]"])].concat(),
+        ("macro_rules" | "trait", name) => [vec![name], after(&["const", "static"])].concat(),
         // Such a function may leave no code of its own.
         ("fn", name) if is_const || item.attributes.contains(&"inline(always)") => vec![name],
-        // The code of a macro's items has the lines of its definition.
-        ("!", name) => [vec![name], after(&["const", "ref", "static"])].concat(),
+        // The code of a macro's items has the lines of its definition, and any argument may name a constant.
+        ("!", name) => {
+            let arguments = item
+                .tokens
+                .iter()
+                .copied()
+                .filter(|word| !word.contains(char::is_lowercase));
+            [
+                vec![name],
+                arguments.collect(),
+                after(&["const", "ref", "static"]),
+            ]
+            .concat()
+        }
         ("use", _) => after(&["as"]),
         _ => Vec::new(),
     };
     names.retain(|name| {
-        name.starts_with(char::is_alphabetic) && !matches!(*name, "fn" | "mut" | "ref")
+        name.trim_start_matches('_')
+            .starts_with(char::is_alphabetic)
+            && !matches!(*name, "fn" | "mut" | "ref")
     });
     names
 }
@@ -346,6 +423,17 @@ fn share() { Arc::new(1); }";
                 "const fn limit() -> u8 { one } const N: u8 = limit();",
                 "fn f() { N }",
             ),
+            ("enum Op { Get = one }", "fn f() { Get as u8 }"),
+            ("const _CAP: u8 = one;", "fn f() { _CAP }"),
+            (
+                "impl Policy for P { const one: u8 = 1; }",
+                "fn f() { P::one }",
+            ),
+            ("const K: u8 = one; limit!(MAX, K);", "fn f() { MAX }"),
+            (
+                "/// one\n#[derive(Display)] struct Full;",
+                "fn f() { Full }",
+            ),
             (
                 "const K: u8 = one; use K as N;",
                 r#"fn f() { print!("{N:3}") }"#,
@@ -374,8 +462,17 @@ fn share() { Arc::new(1); }";
     }
 
     #[test]
-    fn another_glob_or_path_of_a_module_may_change_anything() {
-        for old_text in ["use one::*;", r#"#[path = "one.rs"] mod imp;"#] {
+    fn a_change_whose_effect_is_unknown_may_concern_anything() {
+        for old_text in [
+            "use one::*;",
+            r#"#[path = "one.rs"] mod imp;"#,
+            "#[cfg(one)] impl Drop for Guard { fn drop(&mut self) {} }",
+            "#[cfg(one)] mod imp { fn f() {} }",
+            "#![cfg(one)] use std::sync; fn f() {}",
+            "trait Policy { const RETRIES: u8 = one; }",
+            "limit!(MAX, one);",
+            "messages! {\n/// one\nFull }",
+        ] {
             let text = &old_text.replace("one", "two");
             assert_eq!(
                 changed_code(
@@ -435,6 +532,7 @@ fn share() { Arc::new(1); }";
         let wider = types.replace("u8", "u64");
         assert_eq!(lines(types, &wider), [1, 2, 3]);
         assert_eq!(changed("", "mod older;"), Err("a.rs".to_owned()));
+        assert_eq!(changed("mod guard;", ""), Err("a.rs".to_owned()));
     }
 
     #[test]

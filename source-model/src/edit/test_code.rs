@@ -32,6 +32,8 @@ pub struct WrittenItem<'t> {
     pub owners: Vec<String>,
     /// The text between the brackets of each attribute.
     pub attributes: Vec<&'t str>,
+    /// The same for its owners, after the inner attributes of its file.
+    pub outer_attributes: Vec<&'t str>,
     /// The tokens after the attributes.
     pub tokens: Vec<&'t str>,
     /// The lines of those tokens.
@@ -77,14 +79,28 @@ pub fn test_functions(text: &str) -> Vec<TestFunction> {
 pub fn written_items(text: &str) -> Vec<WrittenItem<'_>> {
     let (parts, starts) = (parts(text), Vec::from_iter(line_starts(text)));
     let line = |at| u32::try_from(starts.partition_point(|start| *start <= at)).unwrap_or(u32::MAX);
-    let mut open = Vec::from_iter(parts.iter().rev().map(|part| (part, Vec::new(), false)));
+    let inner = inner_attributes(text);
+    let mut open = Vec::from_iter(
+        parts
+            .iter()
+            .rev()
+            .map(|part| (part, Vec::new(), inner.clone(), false)),
+    );
     let mut items = Vec::new();
-    while let Some((part, mut owners, is_in_tests)) = open.pop() {
+    while let Some((part, mut owners, mut outer_attributes, is_in_tests)) = open.pop() {
         let is_for_tests = is_in_tests || in_pool(|| part.is_for_tests());
         if !part.members().is_empty() {
             owners.push(part.header.join(" "));
+            outer_attributes.extend(&part.attributes);
             let members = part.members().iter().rev();
-            open.extend(members.map(|member| (member, owners.clone(), is_for_tests)));
+            open.extend(members.map(|member| {
+                (
+                    member,
+                    owners.clone(),
+                    outer_attributes.clone(),
+                    is_for_tests,
+                )
+            }));
             continue;
         }
 
@@ -98,6 +114,7 @@ pub fn written_items(text: &str) -> Vec<WrittenItem<'_>> {
         items.push(WrittenItem {
             owners,
             attributes: part.attributes.clone(),
+            outer_attributes,
             tokens: rest.iter().map(|token| &code[token.bytes()]).collect(),
             lines: line(start)..=line(part.bytes.end),
             bytes: part.bytes.clone(),
@@ -105,6 +122,26 @@ pub fn written_items(text: &str) -> Vec<WrittenItem<'_>> {
         });
     }
     items
+}
+
+/// Returns the text between the brackets of each `#![…]` in a file.
+fn inner_attributes(text: &str) -> Vec<&str> {
+    let tokens = Vec::from_iter(code_tokens(text));
+    let is_start = |at: &usize| {
+        tokens[*at..]
+            .iter()
+            .map(|it| &text[it.bytes()])
+            .take(3)
+            .eq(["#", "!", "["])
+    };
+    let within = |at: usize| {
+        let tree = &tokens[at + 2..][..tree_length(&tokens[at + 2..])];
+        text.get(tree.first()?.end..tree.last()?.start)
+    };
+    (0..tokens.len())
+        .filter(is_start)
+        .filter_map(within)
+        .collect()
 }
 
 /// Returns the modules that a file declares only for tests, and that have files of their own. Each
