@@ -6,7 +6,8 @@ use anyhow::{Context, anyhow};
 use interlock_claims::internal::{Manifest, SavedAudit, Terms, Watch, parse_with_terms};
 use interlock_claims::{Method, Record, TargetSource};
 use interlock_reports::internal::NextCommand;
-use interlock_source::internal::RealPath;
+use interlock_source::LoadOptions;
+use interlock_source::internal::{RealPath, discover};
 
 use super::given_build::{extend_build, select_packages};
 use super::moved_target::follow_target;
@@ -136,19 +137,54 @@ fn select_claims(audits: &mut Vec<Loaded>, ids: &[String]) -> Result<(), UsageEr
     Ok(())
 }
 
-/// Returns the manifests and the directories of audits in a workspace's root, and above it in its repository.
+/// Returns the manifests and the directories of audits in a workspace's root and above it, and then each other manifest of the
+/// repository that is about this workspace.
 pub(crate) fn audit_places(root: &Path) -> Vec<PathBuf> {
     let top = crate::git::repository_root(root).unwrap_or(root);
     let folders = root
         .ancestors()
         .take_while(|folder| folder.starts_with(top));
-    let places = folders.flat_map(|folder| [folder.join(MANIFEST), folder.join(AUDITS)]);
+    let usual = folders.flat_map(|folder| [folder.join(MANIFEST), folder.join(AUDITS)]);
+    let (mut places, mut known) = (Vec::new(), Vec::new());
+    for place in usual {
+        if let Ok(selection) = Selection::of(Some(&place)) {
+            known.extend(selection.files.into_iter().map(|(file, _)| file));
+            places.push(place);
+        }
+    }
+
+    let listed = crate::git::git(top, &["ls-files", "-z", "--", &format!("*/{MANIFEST}")]);
+    let files = listed
+        .iter()
+        .flat_map(|it| it.split_terminator('\0'))
+        .map(|it| top.join(it));
+    let others =
+        files.filter(|file| !known.contains(file) && file.exists() && is_about(file, root));
+    places.extend(others.filter_map(|file| Some(file.parent()?.to_owned())));
     places
-        .filter(|place| Selection::of(Some(place)).is_ok())
-        .collect()
 }
 
-/// Reads the audits of the workspace in `root`, from `audit.toml` and `audits/` there and above.
+/// Returns `true` if a file is an audit of the workspace in `root`. Other tools have an `audit.toml` too, so a damaged one counts
+/// only in a folder of audits.
+fn is_about(file: &Path, root: &Path) -> bool {
+    let Ok(loaded) = Loaded::plain(file, file, None) else {
+        let mut folders = file.strip_prefix(root).into_iter().flat_map(Path::iter);
+        return folders.any(|folder| folder == AUDITS);
+    };
+    let Ok(target) = loaded.root_or(None) else {
+        return false;
+    };
+    let options = LoadOptions {
+        dir: match target.is_file() {
+            true => target.with_file_name(""),
+            false => target,
+        },
+        ..LoadOptions::default()
+    };
+    discover(&options).is_ok_and(|project| project.root.real_path().ok() == root.real_path().ok())
+}
+
+/// Reads the audits of the workspace in `root`.
 pub(crate) fn saved_audits(root: &Path) -> Vec<SavedAudit> {
     let root = root.real_path().unwrap_or_else(|_| root.to_owned());
     let top = crate::git::repository_root(&root).unwrap_or(&root);
