@@ -141,6 +141,11 @@ fn status_of(plan: &Plan, part: Part, outcome: Outcome) -> CiStatus {
         (_, Outcome::Usage) => CiStatus::Incomplete,
         // Nobody has agreed to the claims of a draft.
         (Part::Fix, Outcome::Refuted) if plan.settings.fail_on_incomplete_fix => CiStatus::Failed,
+        (Part::Fix, Outcome::Internal | Outcome::Incomplete)
+            if plan.settings.fail_on_incomplete_fix =>
+        {
+            CiStatus::Incomplete
+        }
         (Part::Review | Part::Fix, Outcome::Internal | Outcome::Incomplete) => CiStatus::NotRun,
         (Part::Review | Part::Fix, _) => CiStatus::Informs,
         (Part::Explore, Outcome::NothingAnalysed) if !plan.is_asked_for(part) => CiStatus::NotRun,

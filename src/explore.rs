@@ -130,6 +130,9 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
     };
     offer_replay(request, &accepted, &mut report);
     let path = |file: &str| path_in_repository(&request.workspace.root, file);
+    if leaves_out_doctests(request, &built, &report) {
+        selection_notes.push("without doctests".to_owned());
+    }
     crate::ci::account::save(|| CiPart::of_explored(&report, &selection_notes, &path));
     printer.finish(&report)?;
     written?;
@@ -332,13 +335,17 @@ fn note_limits_of_a_pass(request: &Request, built: &Built, report: &mut ExploreR
     {
         report.notes.retain(|note| !built.notes.contains(note));
     }
-    if report.status() != SuiteStatus::Failed
-        && request.build.targets.is_empty()
-        && built.workspace.may_have_doctests()
-    {
+    if leaves_out_doctests(request, built, report) {
         let note = "doctests are left out; `cargo test --doc` runs them";
         report.notes.push(note.to_owned());
     }
+}
+
+/// Returns `true` if a run has not failed, and the same `cargo test` may run doctests too.
+fn leaves_out_doctests(request: &Request, built: &Built, report: &ExploreReport) -> bool {
+    report.status() != SuiteStatus::Failed
+        && request.build.targets.is_empty()
+        && built.workspace.may_have_doctests()
 }
 
 /// Returns the limits of the tests that the configuration names. An option on the command line wins.

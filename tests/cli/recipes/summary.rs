@@ -134,6 +134,11 @@ fn an_incomplete_fix_fails_the_job_only_if_the_user_opts_in() {
         format!("{STATIC}fail-on-incomplete-fix = true"),
     );
     job(&scratch, &["--parts=fix"]).assert_exit(3, "**FAILED**: the fix is incomplete");
+    let run = job(
+        &scratch,
+        &["--parts=fix", "--arg=fix=--manifest-path=absent/Cargo.toml"],
+    );
+    assert!(run.out.contains("incomplete in fix"), "{}", run.out);
 }
 
 #[test]
@@ -183,11 +188,16 @@ fn the_audits_of_every_place_are_decided() {
     let other = AUDIT
         .replace("'.'", "'../..'")
         .replace("within = 'append'", "within = 'absent'");
-    scratch.write("audits/other/audit.toml", other);
+    scratch
+        .write("audits/other/audit.toml", &other)
+        .write("docs/deep/audit.toml", &other)
+        .write(".cargo/audit.toml", "[advisories]")
+        .commit();
     let run = job(
         &scratch,
         &["--parts=audits", "--arg=audits=--jobs", "--arg=audits=2"],
     );
     run.assert_exit(4, "1 audit, ok")
-        .assert_exit(4, "`other`: ");
+        .assert_exit(4, "`other`: ")
+        .assert_exit(4, "`deep`: ");
 }
