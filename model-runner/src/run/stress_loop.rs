@@ -224,16 +224,12 @@ pub(super) fn settle(
     };
     let accepts_all = job.search.accepts_all;
     let job = &past_accepted(job, result.run.accepted_failure());
-    let mut searched = search_again(job, options);
+    let searched = search_again(job, options);
     result.cpu_ms += searched.cpu_ms;
     if searched.outcome == TestOutcome::Failed && searched.run.accepted_failure().is_none() {
-        let new = searched.run.failure.take();
-        searched.run.failure = new.map(|new| before(new, result.run.accepted_failure()));
-        *result = TestResult {
-            cpu_ms: result.cpu_ms,
-            ..searched
-        };
+        take_replay(result, searched);
         let mut seen = seen.clone();
+        // The search may have found another bug.
         seen.put_aside
             .extend(accepts_all.then(|| (**first).clone()));
         result.run.exploration.stress_loop = seen;
@@ -311,6 +307,14 @@ pub(super) fn settle(
         }
     };
     result.run.notes.insert(0, Note::about("stress-loop", text));
+}
+
+/// Replaces a result by that of a further search which has failed. Its accepted failures stay.
+fn take_replay(result: &mut TestResult, mut searched: TestResult) {
+    let new = searched.run.failure.take();
+    searched.run.failure = new.map(|new| before(new, result.run.accepted_failure()));
+    searched.cpu_ms = result.cpu_ms;
+    *result = searched;
 }
 
 /// Returns a search that goes on after the failures found so far, but ends at a new one even with `--accept`.
