@@ -170,7 +170,7 @@ fn a_stall_outlasts_a_loop_of_the_other_thread() {
         });
     }";
     // Without a clock, `--max-delay` is no limit.
-    for (n_rounds, seed) in [("9_000", "0"), ("60_000", "0"), ("60_000", "4")] {
+    for (n_rounds, seed) in [("9_000", "0"), ("60_000", "3"), ("60_000", "5")] {
         // This leaves out the stress loop, which finds the race on a busy machine.
         let arguments = ["--executions=30", "--seed", seed];
         explore("stall", &tests.replace("9_000", n_rounds), &arguments)

@@ -112,10 +112,10 @@ fn faults_are_reported_and_accepted_apart_from_other_failures() {
 #[test]
 fn an_accepted_failure_of_the_default_schedule_hides_none_after_a_fault() {
     let scratch = Scratch::with_warm_target("faults-past-accepted");
-    let test = r#"#[test] fn forgets_to_join() {
+    let test = r#"#[test] fn expects_a_slow_worker() {
         let worker = std::thread::spawn(|| ());
         let _ = Log::create("joins").append();
-        assert!(worker.is_finished());
+        assert!(!worker.is_finished());
     }
     fn needs_first(key: u8) {
         let _ = Log::create("hashes").append();
