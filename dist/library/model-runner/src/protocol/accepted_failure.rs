@@ -1,0 +1,1 @@
+../../../../../model-runner/src/protocol/accepted_failure.rs

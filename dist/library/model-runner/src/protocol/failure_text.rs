@@ -1,0 +1,1 @@
+../../../../../model-runner/src/protocol/failure_text.rs

@@ -1,0 +1,1 @@
+../../../../../model-runner/src/protocol/panic_report.rs
