@@ -209,6 +209,48 @@ fn an_accepted_failure_hides_no_other() {
     explore(&["--executions=1", "asserts"]).assert_exit(0, "1 accepted");
 }
 
+/// Each test fails in one way without the file `new`, and with it in another that prints no new panic.
+const SILENT_ENDS: &str = r#"
+fn is_new() -> bool { std::path::Path::new("new").exists() }
+fn survives_a_panic() { std::thread::spawn(|| panic!("expected")).join().unwrap_err(); }
+struct AtExit(fn());
+impl Drop for AtExit { fn drop(&mut self) { self.0() } }
+thread_local! {
+    static PANICS: AtExit = AtExit(survives_a_panic);
+    static HANGS: AtExit = AtExit(|| { let lock = std::sync::Mutex::new(()); drop((lock.lock(), lock.lock())) });
+}
+#[test] fn exits() {
+    survives_a_panic();
+    if is_new() { std::process::exit(101) }
+    panic!("known");
+}
+#[test] fn resumes() {
+    std::panic::catch_unwind(|| panic!("expected")).unwrap_err();
+    if is_new() { std::panic::resume_unwind(Box::new(1)) }
+    panic!("known");
+}
+#[test] fn errs_before_a_panic() -> Result<(), &'static str> {
+    PANICS.with(|_| ());
+    Err(if is_new() { "lost" } else { "known" })
+}
+#[test] fn errs_before_a_hang() -> Result<(), &'static str> {
+    HANGS.with(|_| ());
+    if is_new() { Err("lost") } else { Ok(()) }
+}
+"#;
+
+#[test]
+fn an_accepted_failure_hides_none_that_prints_no_new_panic() {
+    let scratch = Scratch::with_warm_target("explore-accept-silent-ends");
+    scratch.package(SILENT_ENDS);
+    let explore =
+        |more: &[&str]| scratch.run(&[&["test", "--explore", "--pairs=0"], more].concat());
+    explore(&["--accept"]).assert_exit(0, "4 accepted");
+    explore(&["--seed=1"]).assert_exit(0, "4 accepted");
+    scratch.write("new", "");
+    explore(&[]).assert_exit(1, "4 failed");
+}
+
 /// Two tests that use one slot disturb each other.
 const SLOTS: &str = r#"
 static SLOTS: std::sync::Mutex<[u8; 4]> = std::sync::Mutex::new([0; 4]);

@@ -2,7 +2,7 @@
 //! must not change. The scheduler includes this file.
 
 use super::hash::hash_of;
-use super::panic_report::{Panic, lacks_panic, last_error};
+use super::panic_report::{Panic, error_line, fatal_panic, lacks_panic, last_error, own_panics};
 
 /// The number of lines that are read of one statement.
 const STATEMENT_LINES_MAX: usize = 12;
@@ -12,30 +12,59 @@ pub(crate) const EXIT_SEED: u8 = b'x';
 /// The exit code after a panic.
 pub(crate) const PANIC_CODE: i32 = 101;
 
-/// Returns the fingerprint of a panic. `source` is that of its file, if that can be read.
-pub(crate) fn of_panic(panic: &Panic, source: Option<String>) -> u32 {
-    // The schedule decides who meets a poisoned lock.
-    if panic.is_at_poison() {
-        return of_ending("poisoned");
+/// The marks that a failed process has left in its output and its exit code.
+pub(crate) struct PrintedFailure {
+    /// One panic for each place.
+    panics: Vec<Panic>,
+    /// The place of the one that has ended the test.
+    fatal: Option<(String, u32)>,
+    /// The words for a returned error, and for an exit code that nothing explains.
+    endings: Vec<String>,
+}
+
+impl PrintedFailure {
+    /// Reads the end of a `test`. `reports` has all its panics, and `code` is absent after a hang or crash.
+    pub(crate) fn read(test: &str, output: &str, reports: &str, code: Option<i32>) -> Self {
+        let error = match code {
+            Some(_) if lacks_panic(output) => Some("no panic"),
+            Some(_) => last_error(output).or(error_line(output)),
+            None => error_line(output),
+        };
+        let fatal = code.and(fatal_panic(reports, test));
+        let is_explained = |code: &i32| *code == PANIC_CODE && (error.is_some() || fatal.is_some());
+        let exit = (code.filter(|code| !is_explained(code))).map(|code| format!("Exit{code}"));
+        PrintedFailure {
+            panics: own_panics(reports),
+            fatal: fatal.map(|panic| panic.place),
+            endings: error.map(str::to_owned).into_iter().chain(exit).collect(),
+        }
     }
-    let code = source.and_then(|source| bare_statement(&source, panic.place.1 as usize));
-    let code = code.unwrap_or_else(|| gist(panic.first_line()));
-    hash_of(EXIT_SEED.into(), &format!("panic {code}"))
+
+    /// Returns one fingerprint for each mark. `source` reads a file.
+    pub(crate) fn fingerprints(&self, source: impl Fn(&str) -> Option<String>) -> Vec<u32> {
+        let of_panic = |panic: &Panic| {
+            // The schedule decides who meets a poisoned lock.
+            if panic.is_at_poison() {
+                return of_ending("poisoned");
+            }
+            let (file, line) = &panic.place;
+            let code = source(file).and_then(|source| bare_statement(&source, *line as usize));
+            let code = code.unwrap_or_else(|| gist(panic.first_line()));
+            // A panic that a test expects is listed with its accepted failure, and must not stand for a silent one.
+            let role = match self.fatal.as_ref() == Some(&panic.place) {
+                true => "panic",
+                false => "other panic",
+            };
+            hash_of(EXIT_SEED.into(), &format!("{role} {code}"))
+        };
+        let endings = self.endings.iter().map(|words| of_ending(words));
+        self.panics.iter().map(of_panic).chain(endings).collect()
+    }
 }
 
 /// Returns the fingerprint of the error that a test has returned, or of other words for its ending.
 pub(crate) fn of_ending(words: &str) -> u32 {
     hash_of(EXIT_SEED.into(), &gist(words))
-}
-
-/// Returns the further fingerprints of a process that has ended with an exit code, after these panics.
-pub(crate) fn of_exit(output: &str, code: i32, panics: &[Panic]) -> Vec<u32> {
-    let error = lacks_panic(output)
-        .then_some("no panic")
-        .or(last_error(output));
-    let is_explained = code == PANIC_CODE && (error.is_some() || !panics.is_empty());
-    let exit = (!is_explained).then(|| of_ending(&format!("Exit{code}")));
-    error.map(of_ending).into_iter().chain(exit).collect()
 }
 
 /// Returns a line without its spaces, from the start of its chain of calls to its closing parenthesis.

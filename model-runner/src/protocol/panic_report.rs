@@ -74,6 +74,18 @@ pub(crate) fn own_panics(output: &str) -> Vec<Panic> {
     panics
 }
 
+/// Returns the last panic of the thread of a `test`. Without one, it may have resumed the last of another thread.
+pub(crate) fn fatal_panic(output: &str, test: &str) -> Option<Panic> {
+    let thread = format!("thread '{test}'");
+    let parts = Vec::from_iter(output.split(PANIC));
+    let panics = parts.windows(2).filter_map(|parts| {
+        let is_own = parts[0].rsplit('\n').next()?.contains(&thread);
+        Some((is_own, Panic::parse(parts[1])?))
+    });
+    let panics = panics.filter(|(_, panic)| !panic.is_at_refusal());
+    Some(panics.max_by_key(|(is_own, _)| *is_own)?.1)
+}
+
 /// Returns `true` if libtest says that a test should have panicked.
 pub(crate) fn lacks_panic(output: &str) -> bool {
     output.contains("test did not panic as expected")
@@ -91,4 +103,16 @@ pub(crate) fn last_error(output: &str) -> Option<&str> {
         None => output,
     };
     (after_panics.lines().rev()).find_map(|line| Some(line.split_once("Error: ")?.1))
+}
+
+/// Returns the last line that looks like a returned error and is no panic's message. Other threads may panic or hang after it.
+pub(crate) fn error_line(output: &str) -> Option<&str> {
+    let before_panics = output.split(PANIC).take(1);
+    let after_panics = (output.split(PANIC).skip(1)).filter_map(|it| it.splitn(3, '\n').nth(2));
+    let lines = before_panics.chain(after_panics).flat_map(str::lines);
+    let errors = lines.filter_map(|line| {
+        let (before, error) = line.split_once("Error: ")?;
+        (before.is_empty() || before.ends_with("... ")).then_some(error)
+    });
+    errors.last()
 }

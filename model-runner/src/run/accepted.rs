@@ -6,19 +6,24 @@ use std::path::Path;
 
 use crate::protocol::accepted_failure::{AcceptedFailure, FailureClass};
 use crate::protocol::failure::{Failure, UNSCHEDULED};
-use crate::protocol::failure_text::{of_exit, of_panic};
-use crate::protocol::panic_report::{Panic, own_panics};
+use crate::protocol::failure_text::PrintedFailure;
 use crate::protocol::scenario::FurtherFailure;
 use crate::protocol::verdict::Verdict;
 use crate::results::test_result::{TestOutcome, TestResult};
 
-/// Returns the fingerprints of a failed run, given its output and the reports of all its panics. If it has an exit `code`, a
-/// search gives that failure the same.
-pub(super) fn fingerprints(output: &str, panics: &str, code: Option<i32>, root: &Path) -> Vec<u32> {
-    let panics = own_panics(panics);
-    let source = |panic: &Panic| std::fs::read_to_string(root.join(&panic.place.0)).ok();
-    let mut all = BTreeSet::from_iter(panics.iter().map(|panic| of_panic(panic, source(panic))));
-    all.extend(code.map_or(vec![UNSCHEDULED], |code| of_exit(output, code, &panics)));
+/// Returns the fingerprints of a failed run of a `test`, given its output and the reports of all its panics. If it has an exit
+/// `code`, a search gives that failure the same.
+pub(super) fn fingerprints(
+    root: &Path,
+    test: &str,
+    output: &str,
+    panics: &str,
+    code: Option<i32>,
+) -> Vec<u32> {
+    let printed = PrintedFailure::read(test, output, panics, code);
+    let source = |file: &str| std::fs::read_to_string(root.join(file)).ok();
+    let mut all = BTreeSet::from_iter(printed.fingerprints(source));
+    all.extend(code.is_none().then_some(UNSCHEDULED));
     Vec::from_iter(all)
 }
 
@@ -100,7 +105,7 @@ mod tests {
         ];
         let all = BTreeSet::from_iter(ends.map(|(end, code)| {
             let output = format!("{expected}{end}");
-            fingerprints(&output, &output, code, Path::new("none"))
+            fingerprints(Path::new("none"), "t", &output, &output, code)
         }));
         assert_eq!(all.len(), ends.len());
     }

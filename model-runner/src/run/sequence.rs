@@ -151,7 +151,7 @@ fn failure_of(test: &FoundModel, ended: &Ended, root: &Path) -> Failure {
     };
     Failure {
         kind,
-        fingerprints: fingerprints(output, output, code, root),
+        fingerprints: fingerprints(root, &test.id.path, output, output, code),
         ..Failure::default()
     }
 }

@@ -424,7 +424,7 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         done.duration = ended.elapsed;
         done.has_ended = matches!(ended.ending, Termination::Ended(_));
         done.has_stood_still = matches!(ended.ending, Termination::Stopped(Stop::Silent { .. }));
-        let Some(failure) = failure_of(&ended, &extent, options) else {
+        let Some(failure) = failure_of(&test.id.path, &ended, &extent, options) else {
             continue;
         };
         if done.has_stood_still && done.n_runs <= N_FREE_STANDSTILLS {
@@ -436,7 +436,7 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
 }
 
 /// Returns the failure of a run, if it has one.
-fn failure_of(ended: &Ended, extent: &Loop, options: &RunOptions) -> Option<Failure> {
+fn failure_of(test: &str, ended: &Ended, extent: &Loop, options: &RunOptions) -> Option<Failure> {
     let (kind, message) = symptom(ended, extent)?;
     let (stdout, stderr, printed_panics) =
         (ended.stdout_text(), ended.stderr_text(), ended.panics());
@@ -444,18 +444,14 @@ fn failure_of(ended: &Ended, extent: &Loop, options: &RunOptions) -> Option<Fail
         // The search of such a program ends at its first panic.
         let end = printed_panics.match_indices(PANIC).nth(1);
         let first = &printed_panics[..end.map_or(printed_panics.len(), |(at, _)| at)];
-        fingerprints("", first, Some(PANIC_CODE), &options.root)
+        fingerprints(&options.root, test, "", first, Some(PANIC_CODE))
     } else {
         let code = match &ended.ending {
             Termination::Ended(status) => status.code(),
             _ => None,
         };
-        fingerprints(
-            &format!("{stdout}{stderr}"),
-            &printed_panics,
-            code,
-            &options.root,
-        )
+        let output = format!("{stdout}{stderr}");
+        fingerprints(&options.root, test, &output, &printed_panics, code)
     };
     Some(Failure {
         kind,

@@ -4,8 +4,8 @@
 use super::fault_verdict::{Harm, Victim};
 use super::run::{Ending, Run};
 use crate::accepted_failure::FailureClass;
-use crate::failure_text::{of_ending, of_exit};
-use crate::panic_report::{PANIC, Panic, lacks_panic, own_panics, read_panics};
+use crate::failure_text::{PrintedFailure, of_ending};
+use crate::panic_report::{PANIC, Panic, lacks_panic, read_panics};
 use crate::script::ViolationKind;
 use crate::search::base::output::failed_test;
 use crate::search::base::places::Place;
@@ -22,10 +22,7 @@ pub(crate) struct Symptom {
     subject: &'static str,
     /// The last panic other than the failure itself, and the first, which has often caused the rest.
     earlier_panics: Vec<Panic>,
-    /// One panic for each place, even after the test's own.
-    pub(crate) own_panics: Vec<Panic>,
-    /// The fingerprints of the exit code, the returned error or the signal.
-    pub(crate) of_ending: Vec<u32>,
+    printed: PrintedFailure,
 }
 
 enum Kind {
@@ -75,16 +72,13 @@ impl Symptom {
         let mut earlier_panics = Vec::from_iter(panics.pop());
         earlier_panics.extend(panics.into_iter().next());
         earlier_panics.dedup_by(|a, b| a.place == b.place);
-        let own_panics = own_panics(&without_expected(output, test));
-        let of_ending = match ending {
-            Ending::Failed(code) => of_exit(output, code, &own_panics),
-            Ending::Killed(signal) => vec![of_ending(&signal_name(signal).to_string())],
-            _ => Vec::new(),
+        let code = match ending {
+            Ending::Failed(code) => Some(code),
+            _ => None,
         };
         Symptom {
             kind,
-            own_panics,
-            of_ending,
+            printed: PrintedFailure::read(test, output, &without_expected(output, test), code),
             subject: if test == MAIN { "`main`" } else { "the test" },
             earlier_panics,
         }
@@ -101,6 +95,15 @@ impl Symptom {
             kind,
             ..Symptom::of(Ending::Deadlock, output, test)
         }
+    }
+
+    /// Returns the fingerprints of the panics, the returned error, and the exit code or signal. `source` reads a file.
+    pub(crate) fn fingerprints(&self, source: impl Fn(&str) -> Option<String>) -> Vec<u32> {
+        let mut all = self.printed.fingerprints(source);
+        if let Kind::Killed(signal, _) = self.kind {
+            all.push(of_ending(&signal_name(signal).to_string()));
+        }
+        all
     }
 
     /// Returns the first line of the first panic, or else of the failure.

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::signature::Kind;
 use super::steps::{Row, StepKind};
-use crate::failure_text::{bare_statement, of_panic};
+use crate::failure_text::bare_statement;
 use crate::hash::hash_of;
 use crate::search::base::places::{Place, Places};
 use crate::search::executor::run::Run;
@@ -44,10 +44,7 @@ pub(crate) fn fingerprints(
         }
     };
     let mut all = BTreeSet::from_iter(texts.iter().map(|text| hash_of(kind as u64, text)));
-    for panic in &symptom.own_panics {
-        all.insert(of_panic(panic, places.source(&panic.place.0)));
-    }
-    all.extend(&symptom.of_ending);
+    all.extend(symptom.fingerprints(|file| places.source(file)));
     if all.is_empty() {
         all.insert(hash_of(kind as u64, ""));
     }
