@@ -111,11 +111,7 @@ impl Scope {
         // Code may reach a file through its folder, whoever else names it. A submodule may have any name.
         let is_unplaced = |path: &&String| {
             let is_submodule = repository_root(root).is_some_and(|top| top.join(path).is_dir());
-            let is_named = || {
-                path.rsplit('/')
-                    .take(2)
-                    .any(|part| is_named_in(&files, part))
-            };
+            let is_named = || path.split('/').any(|part| is_named_in(&files, part));
             let is_own = OWN_FILES.iter().any(|end| path.ends_with(end));
             is_submodule
                 || path.split('/').any(|folder| folder == ".cargo")

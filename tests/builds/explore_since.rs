@@ -125,7 +125,7 @@ fn a_change_that_cannot_be_placed_selects_all_tests_and_a_document_none() {
         (".cargo/config.toml", "[build]"),
         ("notices.json", "[]"),
         ("cases/one.txt", "A test may walk this folder."),
-        ("templates/hello.md", "Hello."),
+        ("templates/mail/hello.md", "Hello."),
         ("tests/fixtures/page.md", "A page."),
         ("tests/fixtures/input.rs", "fn main() {}"),
     ] {

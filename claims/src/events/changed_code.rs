@@ -127,8 +127,6 @@ fn compared_items(text: &str) -> Vec<WrittenItem<'_>> {
         attribute.contains("derive")
             && words.any(|it| it.starts_with(char::is_uppercase) && !PLAIN_DERIVES.contains(&it))
     };
-    let is_inert =
-        |it: &str| INERT_ATTRIBUTES.contains(&it.split(['(', '=']).next().unwrap_or(it).trim());
     let mut items = written_items(text);
     for item in &mut items {
         item.outer_attributes.retain(|it| !is_inert(it));
@@ -170,7 +168,10 @@ fn is_placeable(
 pub fn is_named_in(files: &[FileVersions<'_>], name: &str) -> bool {
     let has_part =
         |token: &&str| token.contains('"') && token.split(['"', '/']).any(|part| part == name);
-    let has_string = |item: &WrittenItem<'_>| item.tokens.iter().any(has_part);
+    let has_string = |item: &WrittenItem<'_>| {
+        let mut texts = item.tokens.iter().copied().chain(macro_arguments(item));
+        texts.any(|text| has_part(&text))
+    };
     let mut files = files.iter().filter(|file| file.text.contains(name));
     files.any(|file| written_items(file.text).iter().any(has_string))
 }
@@ -351,6 +352,19 @@ fn mentions(token: &str, name: &str) -> bool {
     })
 }
 
+/// Returns the attributes of an item and its owners from which a macro may make code.
+fn macro_arguments<'t>(item: &WrittenItem<'t>) -> impl Iterator<Item = &'t str> {
+    let is_conditional_doc = |it: &str| it.starts_with("cfg_attr") && it.contains("doc =");
+    let all = item.attributes.iter().chain(&item.outer_attributes);
+    all.copied()
+        .filter(move |it| !is_inert(it) && !is_conditional_doc(it))
+}
+
+fn is_inert(attribute: &str) -> bool {
+    let name = attribute.split(['(', '=']).next().unwrap_or(attribute);
+    INERT_ATTRIBUTES.contains(&name.trim())
+}
+
 fn implementing_type<'a>(item: &'a WrittenItem<'_>) -> Option<&'a str> {
     let (_, rest) = item.owners.last()?.split_once(" for ")?;
     rest.split(' ')
@@ -370,7 +384,11 @@ fn users_of(mut names: BTreeSet<String>, files: &[FileVersions<'_>]) -> Vec<Sour
         {
             for item in written_items(file.text) {
                 let owners = item.owners.iter().flat_map(|owner| owner.split(' '));
-                if !item.tokens.iter().copied().chain(owners).any(is_sought) {
+                let arguments = macro_arguments(&item).flat_map(|text| {
+                    text.split(|char: char| !char.is_alphanumeric() && char != '_')
+                });
+                let mut words = item.tokens.iter().copied().chain(owners).chain(arguments);
+                if !words.any(is_sought) {
                     continue;
                 }
                 users.push(lines_of(file, &item));
@@ -425,6 +443,7 @@ fn share() { Arc::new(1); }";
             ),
             ("enum Op { Get = one }", "fn f() { Get as u8 }"),
             ("const _CAP: u8 = one;", "fn f() { _CAP }"),
+            ("const CAP: u8 = one;", "#[test_case(CAP)] fn f(cap: u8) {}"),
             (
                 "impl Policy for P { const one: u8 = 1; }",
                 "fn f() { P::one }",
@@ -486,6 +505,18 @@ fn share() { Arc::new(1); }";
                 Err("a.rs".to_owned())
             );
         }
+    }
+
+    #[test]
+    fn an_attribute_can_name_a_file_unless_it_only_documents() {
+        let text = r#"#![doc = include_str!("../README.md")] #[folder = "assets/"] struct Icons;"#;
+        let files = [FileVersions {
+            path: "a.rs",
+            old_text: text,
+            text,
+        }];
+        assert!(is_named_in(&files, "assets"));
+        assert!(!is_named_in(&files, "README.md"));
     }
 
     #[test]
