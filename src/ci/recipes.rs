@@ -58,7 +58,10 @@ interlock:
 /// Writes the job for the workspace at `root`. No file is replaced.
 pub(crate) fn init(root: &Path, service: CiService) -> anyhow::Result<Outcome> {
     let top = repository_root(root).unwrap_or(root);
-    let has_pipeline = top.join(".gitlab-ci.yml").symlink_metadata().is_ok();
+    let pipeline = top.join(".gitlab-ci.yml");
+    let has_job = std::fs::read_to_string(&pipeline)
+        .is_ok_and(|text| text.lines().any(|line| line.trim_end() == "interlock:"));
+    let has_pipeline = pipeline.symlink_metadata().is_ok() && !has_job;
     let (name, recipe) = match service {
         CiService::Github => (".github/workflows/interlock.yml", GITHUB),
         CiService::Gitlab if has_pipeline => (".gitlab/interlock.yml", GITLAB),

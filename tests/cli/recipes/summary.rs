@@ -180,6 +180,15 @@ fn init_writes_a_job_that_runs_and_replaces_no_file() {
     let script = command(&scratch.read(".gitlab/interlock.yml"));
     bash(&scratch, &format!("OUT=out\n{script}")).assert_exit(3, "ci result: FAILED");
     assert!(scratch.read("out/junit.xml").contains("<failure"));
+
+    std::fs::rename(
+        scratch.0.join(".gitlab/interlock.yml"),
+        scratch.0.join(".gitlab-ci.yml"),
+    )
+    .unwrap();
+    scratch
+        .run(&["init", "--ci=gitlab"])
+        .assert_exit(2, ".gitlab-ci.yml exists already");
 }
 
 #[test]
