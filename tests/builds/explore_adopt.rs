@@ -237,6 +237,16 @@ thread_local! {
     HANGS.with(|_| ());
     if is_new() { Err("lost") } else { Ok(()) }
 }
+#[test] fn resumes_in_place_of_an_error() -> Result<(), &'static str> {
+    let panic = std::thread::spawn(|| panic!("expected")).join().unwrap_err();
+    if is_new() { std::panic::resume_unwind(panic) }
+    Err("known")
+}
+#[test] fn has_a_silent_hook() {
+    std::panic::set_hook(Box::new(|_| ()));
+    assert!(!is_new());
+    panic!("known");
+}
 "#;
 
 #[test]
@@ -245,10 +255,10 @@ fn an_accepted_failure_hides_none_that_prints_no_new_panic() {
     scratch.package(SILENT_ENDS);
     let explore =
         |more: &[&str]| scratch.run(&[&["test", "--explore", "--pairs=0"], more].concat());
-    explore(&["--accept"]).assert_exit(0, "4 accepted");
-    explore(&["--seed=1"]).assert_exit(0, "4 accepted");
+    explore(&["--accept"]).assert_exit(0, "6 accepted");
+    explore(&["--seed=1"]).assert_exit(0, "6 accepted");
     scratch.write("new", "");
-    explore(&[]).assert_exit(1, "4 failed");
+    explore(&[]).assert_exit(1, "6 failed");
 }
 
 /// Two tests that use one slot disturb each other.

@@ -2,7 +2,7 @@
 //! must not change. The scheduler includes this file.
 
 use super::hash::hash_of;
-use super::panic_report::{Panic, error_line, fatal_panic, lacks_panic, last_error, own_panics};
+use super::panic_report::{Panic, lacks_panic, last_error, own_panics, returned_error};
 
 /// The number of lines that are read of one statement.
 const STATEMENT_LINES_MAX: usize = 12;
@@ -25,18 +25,38 @@ pub(crate) struct PrintedFailure {
 impl PrintedFailure {
     /// Reads the end of a `test`. `reports` has all its panics, and `code` is absent after a hang or crash.
     pub(crate) fn read(test: &str, output: &str, reports: &str, code: Option<i32>) -> Self {
-        let error = match code {
-            Some(_) if lacks_panic(output) => Some("no panic"),
-            Some(_) => last_error(output).or(error_line(output)),
-            None => error_line(output),
+        let mut endings = Vec::from_iter(returned_error(output));
+        if code.is_some() {
+            endings.extend(last_error(output));
+            endings.extend(lacks_panic(output).then(|| "no panic".to_owned()));
+        }
+
+        let (threads, mut panics): (Vec<&str>, Vec<Panic>) = own_panics(reports).unzip();
+        let last_own = threads.iter().rposition(|thread| *thread == test);
+        let has_error = !endings.is_empty();
+        // A test drops its channels and locks before its error is printed, but after its panic is.
+        let n_causes = match (code, last_own) {
+            (None, _) => panics.len(),
+            _ if has_error => 0,
+            (_, own) => own.map_or(panics.len(), |at| at + 1),
         };
-        let fatal = code.and(fatal_panic(reports, test));
-        let is_explained = |code: &i32| *code == PANIC_CODE && (error.is_some() || fatal.is_some());
-        let exit = (code.filter(|code| !is_explained(code))).map(|code| format!("Exit{code}"));
+        // A test without a panic of its own may have resumed that of another thread.
+        let fatal = (panics[..n_causes].last())
+            .filter(|_| code.is_some())
+            .map(|panic| panic.place.clone());
+        let later = panics.split_off(n_causes);
+        panics.extend(later.into_iter().filter(|panic| !panic.is_consequence()));
+
+        let is_explained = |code: &i32| *code == PANIC_CODE && (has_error || fatal.is_some());
+        let unexplained = code.filter(|code| !is_explained(code));
+        endings.extend(unexplained.map(|code| format!("Exit{code}")));
+        let key = |panic: &Panic| (panic.place.clone(), panic.is_at_poison());
+        panics.sort_by_key(key);
+        panics.dedup_by_key(|panic| key(panic));
         PrintedFailure {
-            panics: own_panics(reports),
-            fatal: fatal.map(|panic| panic.place),
-            endings: error.map(str::to_owned).into_iter().chain(exit).collect(),
+            panics,
+            fatal,
+            endings,
         }
     }
 
@@ -110,15 +130,23 @@ fn function_name(line: &str) -> Option<&str> {
     words.nth(1).filter(|_| line.contains("fn "))
 }
 
-/// Returns the parts of a test's printed error that no value changes: its first words, and the names of types and variants.
+/// Returns the words of a printed error without the values that vary among runs: numbers, ids, paths and lists.
 fn gist(printed: &str) -> String {
-    let is_plain = |char: char| char.is_alphabetic() || char == ' ';
-    let text = printed.trim_start_matches('"');
-    let start = text.split(|char| !is_plain(char)).next();
-    let unquoted = printed.split('"').step_by(2);
-    let names = unquoted.flat_map(|part| part.split(|char: char| !char.is_alphanumeric()));
-    let names = names.filter(|word| word.starts_with(char::is_uppercase));
-    start.into_iter().chain(names).collect()
+    let mut depth = 0_usize;
+    let mut text = printed.to_owned();
+    text.retain(|char| {
+        depth += usize::from(char == '[');
+        let is_kept = depth == 0;
+        depth = depth.saturating_sub(usize::from(char == ']'));
+        is_kept
+    });
+    // The name of a type or variant may have a digit.
+    let is_value = |word: &str| {
+        word.contains('/')
+            || (word.contains(char::is_numeric) && !word.starts_with(char::is_uppercase))
+    };
+    let words = text.split(|char: char| char.is_whitespace() || "(){},:=\"`".contains(char));
+    String::from_iter(words.filter(|word| !is_value(word)))
 }
 
 #[cfg(test)]
@@ -159,8 +187,28 @@ mod tests {
 
     #[test]
     fn errors_differ_by_their_kinds_and_not_by_their_values() {
-        assert_eq!(gist("\"wrong order: Ab\""), gist("\"wrong order: Ba\""));
-        assert_ne!(gist("\"wrong order: ab\""), gist("\"too late: ab\""));
+        for (one, other) in [
+            ("\"wrong order: [a, b]\"", "\"wrong order: [b, a]\""),
+            (
+                "no /tmp/.tmpAbc/log after 3ms",
+                "no /tmp/.tmpXyz/log after 12ms",
+            ),
+        ] {
+            assert_eq!(gist(one), gist(other));
+        }
+        for (one, other) in [
+            (
+                "Condition failed: `count == 2`",
+                "Condition failed: `sum == 2`",
+            ),
+            ("1 update was lost", "100 coins were lost"),
+            (
+                "Custom { error: \"lost\" }",
+                "Custom { error: \"corrupt\" }",
+            ),
+        ] {
+            assert_ne!(gist(one), gist(other));
+        }
         assert_ne!(
             gist("Os { code: 2, kind: NotFound }"),
             gist("Os { code: 17, kind: AlreadyExists }")

@@ -2,8 +2,12 @@
 
 /// The words that introduce the place of a panic.
 pub(crate) const PANIC: &str = " panicked at ";
+/// The word that introduces a returned error.
+const ERROR: &str = "Error: ";
 /// The way in which `std` prints the error of a poisoned lock.
 const POISONED: &str = "PoisonError {";
+/// The ways in which it and the common channels print that the other end is gone.
+const CLOSED: [&str; 3] = ["SendError", "RecvError", "Disconnected"];
 /// The way in which it prints the error of a refused io_uring.
 const REFUSED_CALL: &str = "Os { code: 38,";
 /// The prefixes of the lines that follow the message of a panic.
@@ -12,7 +16,7 @@ const AFTER_PANIC: [&str; 5] = [
     "stack backtrace:",
     "thread '",
     "FAILED",
-    "Error: ",
+    ERROR,
 ];
 
 /// A printed panic.
@@ -48,42 +52,32 @@ impl Panic {
         self.first_line().contains(POISONED)
     }
 
+    /// Returns `true` if the end of another thread can explain it.
+    pub(crate) fn is_consequence(&self) -> bool {
+        self.is_at_poison() || CLOSED.iter().any(|name| self.first_line().contains(name))
+    }
+
     /// Returns `true` if it unwraps the error of a call that the kernel seems to lack, which is the tool's doing.
     pub(crate) fn is_at_refusal(&self) -> bool {
         self.first_line().contains(REFUSED_CALL)
     }
 }
 
-/// Returns the panics in an output.
-pub(crate) fn read_panics(output: &str) -> Vec<Panic> {
-    output
-        .split(PANIC)
-        .skip(1)
-        .filter_map(Panic::parse)
-        .collect()
+/// Returns the panics in an output, each after the name of its thread.
+pub(crate) fn read_panics(output: &str) -> impl Iterator<Item = (&str, Panic)> {
+    let parts = output.split(PANIC);
+    (parts.clone().zip(parts.skip(1))).filter_map(|(before, report)| {
+        let line = before.rsplit('\n').next()?;
+        Some((
+            line.rsplit('\'').nth(1).unwrap_or_default(),
+            Panic::parse(report)?,
+        ))
+    })
 }
 
-/// Returns one for each place, without those that are the tool's doing. Any may have failed the test, since `resume_unwind`
-/// prints nothing.
-pub(crate) fn own_panics(output: &str) -> Vec<Panic> {
-    let mut panics = read_panics(output);
-    panics.retain(|panic| !panic.is_at_refusal());
-    let key = |panic: &Panic| (panic.place.clone(), panic.is_at_poison());
-    panics.sort_by_key(key);
-    panics.dedup_by_key(|panic| key(panic));
-    panics
-}
-
-/// Returns the last panic of the thread of a `test`. Without one, it may have resumed the last of another thread.
-pub(crate) fn fatal_panic(output: &str, test: &str) -> Option<Panic> {
-    let thread = format!("thread '{test}'");
-    let parts = Vec::from_iter(output.split(PANIC));
-    let panics = parts.windows(2).filter_map(|parts| {
-        let is_own = parts[0].rsplit('\n').next()?.contains(&thread);
-        Some((is_own, Panic::parse(parts[1])?))
-    });
-    let panics = panics.filter(|(_, panic)| !panic.is_at_refusal());
-    Some(panics.max_by_key(|(is_own, _)| *is_own)?.1)
+/// Returns those that are not the tool's doing.
+pub(crate) fn own_panics(output: &str) -> impl Iterator<Item = (&str, Panic)> {
+    read_panics(output).filter(|(_, panic)| !panic.is_at_refusal())
 }
 
 /// Returns `true` if libtest says that a test should have panicked.
@@ -96,23 +90,35 @@ pub(crate) fn is_result_line(line: &str) -> bool {
     line.starts_with("test ") && (line.ends_with(" ... ok") || line.ends_with(" ... FAILED"))
 }
 
-/// Returns the last text that may be a returned error. Other output may precede it in its line.
-pub(crate) fn last_error(output: &str) -> Option<&str> {
-    let after_panics = match output.rsplit_once(PANIC) {
-        Some((_, report)) => report.splitn(3, '\n').nth(2)?,
-        None => output,
-    };
-    (after_panics.lines().rev()).find_map(|line| Some(line.split_once("Error: ")?.1))
+/// Returns the last text after all panics that may be a returned error. Other output may precede it in its line.
+pub(crate) fn last_error(output: &str) -> Option<String> {
+    let after_panics = between_panics(output).last()?;
+    let (at, _) = after_panics.rmatch_indices(ERROR).next()?;
+    let line_start = after_panics[..at].rfind('\n').map_or(0, |at| at + 1);
+    Some(with_causes(after_panics[line_start..].split_once(ERROR)?.1))
 }
 
-/// Returns the last line that looks like a returned error and is no panic's message. Other threads may panic or hang after it.
-pub(crate) fn error_line(output: &str) -> Option<&str> {
-    let before_panics = output.split(PANIC).take(1);
-    let after_panics = (output.split(PANIC).skip(1)).filter_map(|it| it.splitn(3, '\n').nth(2));
-    let lines = before_panics.chain(after_panics).flat_map(str::lines);
-    let errors = lines.filter_map(|line| {
-        let (before, error) = line.split_once("Error: ")?;
-        (before.is_empty() || before.ends_with("... ")).then_some(error)
+/// Returns the last error that begins a line, as a returned one does. Other threads may panic or hang after it.
+pub(crate) fn returned_error(output: &str) -> Option<String> {
+    let errors = between_panics(output).filter_map(|text| {
+        let mut splits = text.rmatch_indices(ERROR).map(|(at, _)| text.split_at(at));
+        splits.find(|(before, _)| {
+            before.is_empty() || before.ends_with('\n') || before.ends_with("... ")
+        })
     });
-    errors.last()
+    Some(with_causes(&errors.last()?.1[ERROR.len()..]))
+}
+
+/// Returns the pieces of an output around the place and the first line of each panic.
+fn between_panics(output: &str) -> impl Iterator<Item = &str> {
+    let parts = output.split(PANIC);
+    let after = parts.clone().skip(1);
+    (parts.take(1)).chain(after.map(|report| report.splitn(3, '\n').nth(2).unwrap_or_default()))
+}
+
+/// Returns the first line of a text, with the causes that `anyhow` and `eyre` list below it.
+fn with_causes(text: &str) -> String {
+    let is_cause = |line: &&str| line.is_empty() || line.starts_with("  ") || *line == "Caused by:";
+    let causes = text.lines().skip(1).take_while(is_cause);
+    Vec::from_iter(text.lines().take(1).chain(causes)).join("\n")
 }

@@ -86,6 +86,18 @@ mod tests {
     use crate::protocol::failure_text::PANIC_CODE;
 
     #[test]
+    fn a_closed_channel_counts_only_before_the_end_of_the_test() {
+        let of = |output: String| {
+            fingerprints(Path::new("none"), "t", &output, &output, Some(PANIC_CODE))
+        };
+        let closed = "thread 'w' panicked at a.rs:2:5:\ncalled `unwrap()`: RecvError\n";
+        let (panic, error) = ("thread 't' panicked at a.rs:1:5:\nlost\n", "Error: Full\n");
+        assert_eq!(of(format!("{panic}{closed}")), of(panic.into()));
+        assert_eq!(of(format!("{closed}{error}")), of(error.into()));
+        assert_ne!(of(format!("{closed}{panic}")), of(panic.into()));
+    }
+
+    #[test]
     fn an_expected_panic_does_not_stand_for_the_end_of_its_run() {
         let expected = "thread 't' panicked at a.rs:1:5:\nexpected\n";
         let ends = [
@@ -93,6 +105,12 @@ mod tests {
             ("thread 'w' panicked at a.rs:2:5:\nlost\n", Some(PANIC_CODE)),
             ("Error: Full\n", Some(PANIC_CODE)),
             ("Error: Empty\n", Some(PANIC_CODE)),
+            (
+                "Error: Empty\n\nCaused by:\n    a reset\n",
+                Some(PANIC_CODE),
+            ),
+            ("Error: \n   0: refused\n", Some(PANIC_CODE)),
+            ("Error: \n   0: too late\n", Some(PANIC_CODE)),
             (".Error: Busy\n", Some(PANIC_CODE)),
             ("Error: ReadError: again\n", Some(PANIC_CODE)),
             ("Error: WriteError: again\n", Some(PANIC_CODE)),

@@ -41,6 +41,12 @@ impl Panics {
         )
     }
 
+    pub(crate) fn places(self) -> impl Iterator<Item = Place> {
+        [self.own, self.first_other, self.last_other]
+            .into_iter()
+            .flatten()
+    }
+
     fn new(ending: Ending, test: Actor, panics: &[(Actor, Place)]) -> Panics {
         // The panics after the test's last one only follow from it.
         let last_of_test = panics.iter().rposition(|(actor, _)| *actor == test);

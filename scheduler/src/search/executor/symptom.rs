@@ -257,7 +257,7 @@ fn panics(output: &str, test: &str) -> Vec<Panic> {
         .unwrap_or(test);
     let last_of_test = output.rfind(&format!("thread '{test}' "));
     let n_panics = last_of_test.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
-    read_panics(output).into_iter().take(n_panics).collect()
+    Vec::from_iter(read_panics(output).take(n_panics).map(|(_, panic)| panic))
 }
 
 #[cfg(test)]

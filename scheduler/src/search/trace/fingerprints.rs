@@ -18,18 +18,20 @@ use crate::shared::Actor;
 /// The number of an actor's last steps in which its loop is sought.
 const LOOP_STEPS_MAX: usize = 64;
 
-/// Returns the fingerprints of a failure. Those of a hang need its `rows`.
+/// Returns the fingerprints of a failure. Those of a hang need its `rows`. `silent_panics` are those that a hook has kept
+/// from the output.
 pub(crate) fn fingerprints(
     places: &Places<'_>,
     (kind, run): (Kind, &Run),
     symptom: &Symptom,
     rows: &[Row],
+    silent_panics: &[Place],
 ) -> BTreeSet<u32> {
     let code_at = |(file, line): &Place| bare_statement(&places.source(file)?, *line as usize);
     let code_of = |rows: Vec<&Row>| {
         BTreeSet::from_iter(rows.iter().filter_map(|row| code_at(&row.call.place)))
     };
-    let texts = match (kind, run.violation()) {
+    let mut texts = match (kind, run.violation()) {
         (_, Some((violation, _))) => {
             let operation = run.scenario().calls()[violation.call_idx].operation;
             BTreeSet::from([operation.0.to_string()])
@@ -43,6 +45,7 @@ pub(crate) fn fingerprints(
             place.and_then(code_at).into_iter().collect()
         }
     };
+    texts.extend(silent_panics.iter().filter_map(code_at));
     let mut all = BTreeSet::from_iter(texts.iter().map(|text| hash_of(kind as u64, text)));
     all.extend(symptom.fingerprints(|file| places.source(file)));
     if all.is_empty() {

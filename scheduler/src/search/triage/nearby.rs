@@ -5,9 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use crate::panic_report::PANIC;
 use crate::random::{Random, mix};
 use crate::search::base::notes::LimitReached;
 use crate::search::base::token::Schedule;
+use crate::search::executor::panics::Panics;
 use crate::search::executor::run::Run;
 use crate::search::executor::symptom::Symptom;
 use crate::search::explain::probe_budget::ProbeBudget;
@@ -100,11 +102,12 @@ fn identify(
     has_fingerprints: bool,
 ) -> Option<(Signature, BTreeSet<u32>)> {
     let kind = Kind::of(run)?;
-    let symptom = Symptom::of(
-        run.ending,
-        &oracle.runs.server.output(),
-        &oracle.runs.settings.test,
-    );
+    let output = oracle.runs.server.output();
+    let symptom = Symptom::of(run.ending, &output, &oracle.runs.settings.test);
+    let mut silent_panics = Vec::new();
+    if has_fingerprints && !output.contains(PANIC) {
+        silent_panics.extend(Panics::of_last_execution(&mut oracle.runs, run).places());
+    }
     let mut rows = Vec::new();
     if kind.needs_steps() || (has_fingerprints && kind == Kind::Livelock) {
         let again = oracle.record(&run.schedule)?;
@@ -114,7 +117,13 @@ fn identify(
     let mut signature = Signature::of(&oracle.runs.places, run, &symptom, &rows)?;
     let mut all = BTreeSet::new();
     if has_fingerprints {
-        all = fingerprints(&oracle.runs.places, (kind, run), &symptom, &rows);
+        all = fingerprints(
+            &oracle.runs.places,
+            (kind, run),
+            &symptom,
+            &rows,
+            &silent_panics,
+        );
         signature.of_fingerprints = Some(all.iter().fold(0, |hash, it| mix(hash, (*it).into())));
     }
     Some((signature, all))
