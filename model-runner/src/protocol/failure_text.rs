@@ -37,12 +37,13 @@ impl PrintedFailure {
         // A test drops its channels and locks before its error is printed, but after its panic is.
         let n_causes = match (code, last_own) {
             (None, _) => panics.len(),
+            (_, Some(own)) => own + 1,
             _ if has_error => 0,
-            (_, own) => own.map_or(panics.len(), |at| at + 1),
+            _ => panics.len(),
         };
         // A test without a panic of its own may have resumed that of another thread.
         let fatal = (panics[..n_causes].last())
-            .filter(|_| code.is_some())
+            .filter(|_| code.is_some() && !has_error)
             .map(|panic| panic.place.clone());
         let later = panics.split_off(n_causes);
         panics.extend(later.into_iter().filter(|panic| !panic.is_consequence()));
@@ -130,23 +131,33 @@ fn function_name(line: &str) -> Option<&str> {
     words.nth(1).filter(|_| line.contains("fn "))
 }
 
-/// Returns the words of a printed error without the values that vary among runs: numbers, ids, paths and lists.
+/// Returns the words of a printed error without the values that vary among runs: numbers, ids, paths and lists. The names of
+/// types and variants stay.
 fn gist(printed: &str) -> String {
-    let mut depth = 0_usize;
-    let mut text = printed.to_owned();
-    text.retain(|char| {
-        depth += usize::from(char == '[');
-        let is_kept = depth == 0;
-        depth = depth.saturating_sub(usize::from(char == ']'));
-        is_kept
-    });
-    // The name of a type or variant may have a digit.
-    let is_value = |word: &str| {
-        word.contains('/')
-            || (word.contains(char::is_numeric) && !word.starts_with(char::is_uppercase))
+    let mut words = String::new();
+    let mut add = |text: &str, is_list: bool| {
+        let is_value = |word: &str| is_list || word.contains(char::is_numeric);
+        let is_kept = |word: &&str| {
+            !word.contains('/') && (word.starts_with(char::is_uppercase) || !is_value(word))
+        };
+        let is_separator = |char: char| char.is_whitespace() || "(){}],:=\"`".contains(char);
+        words.extend(text.split(is_separator).filter(is_kept));
     };
-    let words = text.split(|char: char| char.is_whitespace() || "(){},:=\"`".contains(char));
-    String::from_iter(words.filter(|word| !is_value(word)))
+    let plain = without_colours(printed);
+    let mut parts = plain.split('[');
+    add(parts.next().unwrap_or_default(), false);
+    for part in parts {
+        let (list, rest) = part.split_once(']').unwrap_or(("", part));
+        add(list, true);
+        add(rest, false);
+    }
+    words
+}
+
+fn without_colours(text: &str) -> String {
+    let parts = text.split("\x1b[");
+    let coloured = (parts.clone().skip(1)).filter_map(|part| Some(part.split_once('m')?.1));
+    parts.take(1).chain(coloured).collect()
 }
 
 #[cfg(test)]
@@ -201,6 +212,9 @@ mod tests {
                 "Condition failed: `count == 2`",
                 "Condition failed: `sum == 2`",
             ),
+            ("\x1b[91mlost\x1b[0m", "\x1b[91mlate\x1b[0m"),
+            ("Many([Lost])", "Many([Late])"),
+            ("[0, 5) is lost", "[0, 5) is late"),
             ("1 update was lost", "100 coins were lost"),
             (
                 "Custom { error: \"lost\" }",

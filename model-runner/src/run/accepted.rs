@@ -95,6 +95,10 @@ mod tests {
         assert_eq!(of(format!("{panic}{closed}")), of(panic.into()));
         assert_eq!(of(format!("{closed}{error}")), of(error.into()));
         assert_ne!(of(format!("{closed}{panic}")), of(panic.into()));
+
+        // A worker may log a line that looks like a returned error.
+        let own = closed.replace("'w'", "'t'");
+        assert_ne!(of(format!("{error}{own}")), of(error.into()));
     }
 
     #[test]
