@@ -276,7 +276,8 @@ fn a_shared_library_is_renewed_and_keeps_its_map() {
     let package = Scratch::new("explore-stale-library");
     let source = |word: &str| {
         let test = r#"#[test] fn has_it() {
-            let library = std::fs::read("target/debug/deps/libplugin.so").unwrap();
+            let mut units = std::fs::read_dir("target/debug/build/plugin").unwrap().flatten();
+            let library = units.find_map(|it| std::fs::read(it.path().join("out/libplugin.so")).ok()).unwrap();
             assert!(library.windows(12).any(|bytes| bytes == b"first_answer"));
         }"#;
         format!("#[no_mangle] pub fn {word}_answer() {{}} {test}")

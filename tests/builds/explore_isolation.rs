@@ -460,7 +460,7 @@ fn check_programs(scratch: &Scratch) {
         fn absent() { std::process::Command::new("target/debug/other").status().unwrap(); }
         #[test]
         fn example() {
-            let path = std::env::current_exe().unwrap().with_file_name("../examples/tour");
+            let path = std::env::current_exe().unwrap().ancestors().nth(5).unwrap().join("examples/tour");
             std::process::Command::new(path).status().unwrap();
         }
         "#,

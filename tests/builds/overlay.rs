@@ -438,7 +438,7 @@ fn a_library_for_benchmarks_is_not_built() {
     let built: Vec<String> = folders
         .flat_map(|folder| {
             std::fs::read_dir(folder.path().join(format!(
-                "{}-unknown-linux-gnu/debug/deps",
+                "{}-unknown-linux-gnu/debug/build",
                 std::env::consts::ARCH
             )))
         })
@@ -447,7 +447,7 @@ fn a_library_for_benchmarks_is_not_built() {
         .collect();
     let is_built = |name| built.iter().any(|file| file.starts_with(name));
     assert_eq!(
-        (is_built("libatomic_waker"), is_built("libstopwatch")),
+        (is_built("atomic-waker"), is_built("stopwatch")),
         (true, false)
     );
 }

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use super::Products;
 use super::files::{digest, replace};
+use super::layout::script_output;
 use crate::suite::instrumented::LocalPackage;
 
 /// The start of the names of the variables with the stamps.
@@ -28,7 +29,7 @@ pub(super) fn stamp_of(package: &LocalPackage, built: &Products) -> (String, Str
         .iter()
         .filter(|script| script.package_id == package.id);
     let outputs =
-        scripts.filter_map(|script| script.out_dir.with_file_name("output").metadata().ok());
+        scripts.filter_map(|script| script_output(script.out_dir.as_ref()).metadata().ok());
     let last_run = outputs.filter_map(|output| output.modified().ok()).max();
     // Another choice of targets changes the names too, and must not repeat a long script.
     let stamp = if package.has_script {

@@ -58,7 +58,7 @@ fn run_compiler_with(
                 ..
             } => {
                 depend_on_files(rustc, &inputs)?;
-                let step = digest((rustc.crate_name(), rustc.value_of("-Cextra-filename")));
+                let step = digest(dependency_file(rustc));
                 generated_files::note(folder, &step, &features(rustc), differs)?;
                 Ok(result)
             }

@@ -12,7 +12,7 @@ use super::files::{digest, replace};
 use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
 use super::wrapper::FOLDER_VARIABLE;
-use super::{generated_files, mirror};
+use super::{generated_files, layout, mirror};
 use crate::process::temporary_copy::temporary_copy_around;
 
 /// The first argument with which a stub starts this command.
@@ -33,13 +33,7 @@ pub(super) type OrdinaryRuns = Vec<(PathBuf, PathBuf)>;
 /// Replaces the output of a compilation by a stub, if it is a build script.
 pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> {
     let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
-    // A test or an example may have such a name too, but is not built below `build`.
-    let is_script = rustc.crate_name().starts_with("build_script_")
-        && rustc.is_program()
-        && !rustc.has("--test")
-        && !["deps", "examples"]
-            .iter()
-            .any(|name| output.ends_with(name));
+    let is_script = is_script(rustc);
     let is_outside = !output.starts_with(folder);
     if is_script && is_outside && std::env::var_os(SCHEDULER_VARIABLE).is_some() {
         return Err(io::Error::other(
@@ -58,6 +52,14 @@ pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> 
     let text = format!("#!/usr/bin/env -S nice -n 0 ${{RUSTC_WRAPPER}} {STUB_ARGUMENT}\n");
     fs::write(&stub, text)?;
     fs::set_permissions(stub, script.metadata()?.permissions())
+}
+
+/// Returns `true` if this compiles a build script, and no test, program or example that is named like one.
+fn is_script(rustc: &Invocation) -> bool {
+    let name = rustc.crate_name();
+    let is_test = rustc.has("--test") || rustc.values_of("--cfg").any(|cfg| cfg == "test");
+    let is_target = std::env::var("CARGO_BIN_NAME").is_ok_and(|it| it.replace('-', "_") == name);
+    name.starts_with("build_script_") && rustc.is_program() && !is_test && !is_target
 }
 
 /// Tells the stubs in `folder` where the user's build has the results of its scripts.
@@ -156,7 +158,7 @@ fn sets_other_variables(result: &Output, ordinary: &Path) -> bool {
     let own = std::env::var("OUT_DIR").unwrap_or_default();
     let printed =
         String::from_utf8_lossy(&result.stdout).replace(&own, &ordinary.to_string_lossy());
-    let earlier = fs::read_to_string(ordinary.with_file_name("output")).unwrap_or_default();
+    let earlier = fs::read_to_string(layout::script_output(ordinary)).unwrap_or_default();
     let mut variables = printed.lines().filter(|line| line.contains(":rustc-env="));
     variables.any(|line| earlier.lines().all(|known| known != line))
 }
@@ -237,7 +239,7 @@ fn ordinary_out_dir(folder: &Path, package: &Path) -> Option<PathBuf> {
 
 /// Gives cargo the result that the script had in the user's build, without running it.
 fn repeat_ordinary_run(folder: &Path, out_dir: &Path) -> io::Result<ExitStatus> {
-    let printed = out_dir.with_file_name("output");
+    let printed = layout::script_output(out_dir);
     let mut stdout = io::stdout();
     let output = fs::read(&printed)?;
     stdout.write_all(&output)?;

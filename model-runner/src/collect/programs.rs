@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use cargo_metadata::{Artifact, CrateType, Target};
 
-use crate::build::{Products, TestBinary, cargo};
+use crate::build::{Products, TestBinary, cargo, layout};
 use crate::discover::FoundModel;
 use crate::process::late_builds::Steps;
 use crate::suite::ModelWorkspace;
@@ -138,8 +138,12 @@ impl OrdinaryBuild<'_> {
             .flat_map(std::fs::read_dir)
             .flatten()
             .flatten();
-        let mut folders = profiles
-            .flat_map(|profile| ["", "deps", "examples"].map(|name| profile.path().join(name)));
+        let mut folders = profiles.map(|it| it.path()).flat_map(|profile| {
+            let shared = ["", "deps", "examples"].map(|name| profile.join(name));
+            let packages = self.workspace.packages.iter();
+            let own = packages.flat_map(move |package| layout::out_dirs(&profile, &package.name));
+            shared.into_iter().chain(own)
+        });
         folders.any(|folder| names.iter().any(|name| folder.join(name).is_file()))
     }
 }

@@ -19,6 +19,7 @@ use super::notice::FileNotice;
 use super::project::{caches, may_use_real_files, project_of};
 use super::temporary_copy::temporary_copy_around;
 use super::{read_only, used_files};
+use crate::build::layout;
 
 /// The `TMPDIR` of a read-only build, in the target directory.
 const TEMPORARY_FOLDER: &str = "interlock-tmp";
@@ -298,16 +299,18 @@ impl UsersFiles {
 
     /// Returns the paths whose change makes a local script due, as its earlier runs have named them.
     fn inputs_of_scripts(&self) -> Vec<PathBuf> {
-        // The runs are in `[TRIPLE/]PROFILE/build/PACKAGE-HASH`.
+        // A profile's directory is `[TRIPLE/]PROFILE`.
         let outer = Vec::from_iter(self.builds.iter().flat_map(|build| entries(build)));
         let inner = outer.iter().flat_map(|it| entries(it));
         let profiles = inner.chain(outer.iter().cloned());
         let mut inputs = Vec::new();
-        for run in profiles.flat_map(|profile| entries(&profile.join("build"))) {
-            let name = run.file_name().unwrap_or_default().to_string_lossy();
-            let name = name.rsplit_once('-').map(|(package, _)| package);
-            for (_, folder) in self.scripted.iter().filter(|it| Some(&*it.0) == name) {
-                let output = fs::read_to_string(run.join("output")).unwrap_or_default();
+        for profile in profiles {
+            let runs = self.scripted.iter().flat_map(|(package, folder)| {
+                let out_dirs = layout::out_dirs(&profile, package).into_iter();
+                out_dirs.map(move |out_dir| (layout::script_output(&out_dir), folder))
+            });
+            for (output, folder) in runs {
+                let output = fs::read_to_string(output).unwrap_or_default();
                 let named = (output.lines())
                     .filter_map(|line| line.strip_prefix("cargo:"))
                     .filter_map(|rest| rest.trim_start_matches(':').strip_prefix(INPUT_KEY));

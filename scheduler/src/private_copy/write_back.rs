@@ -572,13 +572,24 @@ fn failure(path: &Path) -> impl Fn(io::Error) -> Obstacle {
     |error| Obstacle::Failed(path.to_owned(), error.to_string())
 }
 
+/// Returns `true` for a file in cargo's `.fingerprint`, or since cargo 1.100 in a unit's `build/PACKAGE/HASH`.
+fn is_of_a_build(path: &Path) -> bool {
+    path.ancestors().any(|folder| {
+        let is_unit = folder
+            .ancestors()
+            .nth(2)
+            .is_some_and(|it| it.ends_with("build"));
+        folder.ends_with(".fingerprint") || (is_unit && folder.join("fingerprint").is_dir())
+    })
+}
+
 impl Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Obstacle::Beyond(path, Scope::Repository | Scope::Index) => {
                 write!(f, "a test also changes git's {}", path.display())
             }
-            Obstacle::Beyond(path, _) if path.iter().any(|name| name == ".fingerprint") => write!(
+            Obstacle::Beyond(path, _) if is_of_a_build(path) => write!(
                 f,
                 "cargo builds again, as it does after a build script without `rerun-if` has written into its package"
             ),
