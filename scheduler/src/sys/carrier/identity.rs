@@ -10,9 +10,9 @@
 use std::ffi::{CStr, c_long};
 
 use crate::sys::hooks::{Original, c_string};
-use crate::sys::linux::kernel::Arguments;
+use crate::sys::linux::kernel::{self, Arguments};
 use crate::sys::linux::{c, memory};
-use crate::sys::running::use_kernel_threads;
+use crate::sys::running::{self, use_kernel_threads};
 
 /// Defines the list of such system calls.
 macro_rules! system_calls {
@@ -67,11 +67,11 @@ hooks! {
     ualarm unshare sigblock sighold sigrelse sigset sigsetmask
 }
 
-/// Returns the thread's id. The C library has had this function only since 2.30.
+/// Returns the id of the thread's own kernel thread, parked or not. The carrier goes on until a call uses the id,
+/// because `std` asks for it in every thread. The C library has had this function only since 2.30.
 #[unsafe(no_mangle)]
 extern "C" fn gettid() -> c::pid_t {
-    use_kernel_threads();
-    crate::sys::linux::kernel::thread_id()
+    running::with_stale_frames(|_, me| running::id_of(me)).unwrap_or_else(kernel::thread_id)
 }
 
 /// Ends the carrier if a system call concerns a kernel thread, or opens a file about one.
