@@ -201,6 +201,8 @@ pub(crate) struct Plan {
     pub(crate) has_slow_children: bool,
     /// `true` if the other threads come to rest after the test's function has returned.
     pub(crate) lingers: bool,
+    /// `true` if a worker gives way after each poll, so that the next one goes to another. No token has such a plan.
+    pub(crate) rotates_workers: bool,
     /// The number of the decision around which events are recorded too.
     pub(crate) focus: u64,
     pub(crate) n_given: usize,

@@ -365,7 +365,8 @@ fn only_an_assumption_in_test_code_is_blamed_on_the_test() {
 
 #[test]
 fn a_test_that_needs_its_thread_is_explored_on_it() {
-    for name in ["thread_local", "thread_local_of_two_tasks"] {
+    SEARCH.assert_exit(1, "tasks::thread_local_of_two_tasks ... ok (200 executions");
+    for name in ["thread_local", "thread_local_of_a_busy_task"] {
         SEARCH.assert_exit(
             1,
             &format!("tasks::{name} ... ok (200 executions on one thread"),

@@ -49,6 +49,8 @@ pub(super) struct Operation {
     pub(super) event: Option<usize>,
     /// The number of the poll, if the next access is to the header of the polled task.
     pub(super) names_task: Option<usize>,
+    /// `true` after a poll, if the plan has this worker give way.
+    pub(super) follows_poll: bool,
     /// `true` if the next access is to the header of a completed task, and a cancel needs to know.
     pub(super) completes_task: bool,
 }
@@ -487,6 +489,10 @@ impl Execution {
                 self.settles_since = Some(self.shared.outcome.n_steps);
                 return Then::Settle;
             }
+        }
+        if frame.role == Role::PollsTask && self.shared.plan.rotates_workers {
+            self.threads[me].operation.follows_poll = true;
+            return Then::Switch;
         }
         let returns_to_user = self.top(me).is_user;
         match (frame.is_user, returns_to_user) {

@@ -79,8 +79,9 @@ impl Execution {
                 Ranking::Shuffled => mix(self.shared.plan.variant, thread as u64) as usize,
                 Ranking::Serial => match state.operation.names_task {
                     Some(poll) => poll,
+                    None if state.operation.follows_poll => usize::MAX,
                     None if thread == self.last => 0,
-                    None => usize::MAX,
+                    None => usize::MAX - 1,
                 },
             };
             (state.gave_way_at, rank)

@@ -73,12 +73,13 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
     }
     let mut moved = oracle.run(&Schedule::of(plan))?;
     // Two tasks that share a thread-local may have had the luck to get one worker.
-    if moved.ending == Ending::Passed
-        && matches!(failed.ending, Ending::Failed(_))
-        && failed.outcome.delay_ns == 0
-        && cause::is_in_order_of(oracle, failed, &moved)
-    {
-        moved = oracle.run(&failed.schedule)?;
+    if moved.ending == Ending::Passed && matches!(failed.ending, Ending::Failed(_)) {
+        plan.rotates_workers = true;
+        let rotated = oracle.run(&Schedule::of(plan))?;
+        if !has_failed(&rotated) || !cause::is_in_order_of(oracle, &rotated, &moved) {
+            return None;
+        }
+        moved = oracle.run(&rotated.schedule)?;
     }
     let outline = Outline::of_last_execution(&mut oracle.runs, &moved);
     let fails = has_failed(&moved) || (is_livelock && moved.ending == Ending::Steps);
