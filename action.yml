@@ -86,7 +86,7 @@ runs:
     # Also when the tool need not be built, because it starts `cargo metadata`.
     - name: Install Rust
       shell: bash
-      run: rustup toolchain install 1.95 --profile minimal --no-self-update
+      run: rustup toolchain install 1.100 --profile minimal --no-self-update
 
     # A branch or tag can move, and `hashFiles` sees nothing outside the job's workspace.
     - name: Digest the source
@@ -112,7 +112,7 @@ runs:
       working-directory: ${{ github.action_path }}
       run: |
         unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS CARGO_BUILD_TARGET # They are meant for the job's project.
-        cargo +1.95 install --locked --path . --root "$RUNNER_TEMP/cargo-interlock" --target-dir "$RUNNER_TEMP/interlock-build"
+        cargo +1.100 install --locked --path . --root "$RUNNER_TEMP/cargo-interlock" --target-dir "$RUNNER_TEMP/interlock-build"
 
     # Before the check, so that a job with findings fills the cache too.
     - uses: actions/cache/save@v6

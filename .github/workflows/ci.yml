@@ -13,7 +13,7 @@ permissions:
   contents: read
 
 env:
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
   INTERLOCK_BROWSER: google-chrome
 
 jobs:
@@ -67,7 +67,7 @@ jobs:
               cargo update tokio --manifest-path fixtures/twins/Cargo.toml
               INTERLOCK_SCALE=full cargo test --locked --test builds -- --skip overlay_tokens
     env:
-      RUSTUP_TOOLCHAIN: ${{ matrix.rust || '1.95' }}
+      RUSTUP_TOOLCHAIN: ${{ matrix.rust || '1.100' }}
     steps:
       - uses: actions/checkout@v7
         with:

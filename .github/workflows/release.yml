@@ -28,7 +28,7 @@ jobs:
     permissions:
       contents: write
     env:
-      RUSTUP_TOOLCHAIN: "1.95" # The rust-version of Cargo.toml: tests/cli/recipes.rs compares them.
+      RUSTUP_TOOLCHAIN: "1.100" # The rust-version of Cargo.toml: tests/cli/recipes.rs compares them.
       TARGET: ${{ matrix.target }}
     steps:
       - uses: actions/checkout@v7

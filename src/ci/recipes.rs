@@ -30,7 +30,7 @@ jobs:
 
 const GITLAB: &str = "\
 interlock:
-  image: rust:1.95
+  image: rust:1.100
   rules:
     - if: $CI_PIPELINE_SOURCE == 'merge_request_event'
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH

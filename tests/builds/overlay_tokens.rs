@@ -1,7 +1,7 @@
 //! Tests that the replay tokens of released versions still lead to their failures.
 //!
-//! The tokens are never written anew. They count steps of compiled code, so they hold for Rust 1.95
-//! on x86-64 and the fixtures' lock files.
+//! The tokens are never written anew. They count steps of compiled code, and are known to hold for Rust 1.95
+//! and 1.100 on x86-64 and the fixtures' lock files.
 
 use serde_json::Value;
 

@@ -13,8 +13,12 @@ use super::harness::{Scratch, root};
 const EXPORTS: &str = "#[doc(inline)] pub use std::{fs, os, sync, thread};";
 
 /// `std` lets a `OnceLock` outlive what its value borrows, by an unstable attribute on its `Drop`.
-/// The recorder can allow that only by having no `Drop`.
-const LEFT_OUT: [&str; 1] = ["sync/struct.OnceLock.html: impl Drop for OnceLock<T> {}"];
+/// The recorder can allow that only by having no `Drop`. `Share` is an unstable trait, which these pages do not say.
+const LEFT_OUT: [&str; 3] = [
+    "sync/mpsc/struct.Sender.html: impl Share for Sender<T> {}",
+    "sync/mpsc/struct.SyncSender.html: impl Share for SyncSender<T> {}",
+    "sync/struct.OnceLock.html: impl Drop for OnceLock<T> {}",
+];
 
 #[test]
 fn the_recorder_has_every_stable_item_of_std() {

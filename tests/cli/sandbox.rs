@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use cargo_metadata::{DependencyKind, MetadataCommand};
+
 const SOURCE: &str = "
 use std::sync::Mutex;
 pub struct Depot { shelf: Mutex<u32> }
@@ -207,6 +209,21 @@ fn no_package_that_is_built_in_knows_the_network() {
     );
 }
 
+/// Returns the normal and build dependencies of each member of the workspace.
+fn dependencies_of_members() -> BTreeMap<String, Vec<String>> {
+    let mut command = MetadataCommand::new();
+    command.current_dir(env!("CARGO_MANIFEST_DIR")).no_deps();
+    let members = command.exec().unwrap().packages.into_iter();
+    members
+        .map(|member| {
+            let built_in = (member.dependencies.into_iter())
+                .filter(|dependency| dependency.kind != DependencyKind::Development)
+                .map(|dependency| dependency.name);
+            (member.name.to_string(), built_in.collect())
+        })
+        .collect()
+}
+
 /// Returns `root` and all its transitive dependencies in a lock file.
 fn packages_under(root: &str, lock: &str) -> BTreeSet<String> {
     let lock: toml::Table = lock.parse().unwrap();
@@ -224,6 +241,11 @@ fn packages_under(root: &str, lock: &str) -> BTreeSet<String> {
             .entry(package["name"].as_str().unwrap())
             .or_default()
             .extend(names);
+    }
+    // The lock file also lists what only a member's tests use.
+    let members = dependencies_of_members();
+    for (member, built_in) in &members {
+        dependencies.insert(member, built_in.iter().map(String::as_str).collect());
     }
 
     let (mut found, mut waiting) = (BTreeSet::new(), vec![root]);

@@ -257,8 +257,10 @@ pub trait Encoded: Serialize + DeserializeOwned {
 
     /// Encodes the value.
     fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![VERSION, Self::FAMILY])
-            .expect("numbers, texts and maps of known length can be encoded")
+        let mut bytes = vec![VERSION, Self::FAMILY];
+        postcard::to_extend(self, &mut bytes)
+            .expect("numbers, texts and maps of known length can be encoded");
+        bytes
     }
 
     /// Decodes a value.

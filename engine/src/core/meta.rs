@@ -129,8 +129,10 @@ pub struct DecodeError {
 /// # Panics
 /// Does not panic in practice: all types passed here are encodable.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_extend(value, vec![FORMAT])
-        .expect("maps of known length, numbers and text can be encoded")
+    let mut bytes = vec![FORMAT];
+    postcard::to_extend(value, &mut bytes)
+        .expect("maps of known length, numbers and text can be encoded");
+    bytes
 }
 
 /// Decodes a value written by [`encode`].

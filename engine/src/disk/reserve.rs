@@ -100,9 +100,7 @@ impl Reserve {
         let taken = self.written_bytes.load(Relaxed) + self.margin_bytes / 2;
         let room = self.free_bytes.load(Relaxed).saturating_sub(taken);
         let add = |booked| Some(booked + n_bytes).filter(|sum| *sum <= room);
-        self.booked_bytes
-            .fetch_update(Relaxed, Relaxed, add)
-            .is_ok()
+        self.booked_bytes.try_update(Relaxed, Relaxed, add).is_ok()
     }
 
     /// Takes account of a write.
@@ -143,7 +141,7 @@ impl Reserve {
 
     fn unbook(&self, n_bytes: u64) {
         let subtract = |booked: u64| Some(booked.saturating_sub(n_bytes));
-        let _never_refused = self.booked_bytes.fetch_update(Relaxed, Relaxed, subtract);
+        let _never_refused = self.booked_bytes.try_update(Relaxed, Relaxed, subtract);
     }
 
     /// Measures the free space, and restores the reserve if there is enough.

@@ -46,7 +46,7 @@ impl Introduction {
     }
 
     pub(super) fn frame(&self) -> PeerFrame {
-        let data = postcard::to_extend(self, Vec::new());
+        let data = postcard::to_vec(self);
         PeerFrame::Proposal {
             group: GroupName::new(GROUP),
             data: data.expect("a number and a text can be encoded").into(),

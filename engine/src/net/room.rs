@@ -110,8 +110,7 @@ impl Room {
     pub(super) fn keep(&self, response: Response) -> (Response, Claim) {
         let n_bytes = match &response {
             Response::Published(_) | Response::Message(_) | Response::Fetched(..) => 0,
-            other => postcard::serialize_with_flavor(other, postcard::ser_flavors::Size::default())
-                .unwrap_or(0),
+            other => postcard::serialized_size(other).unwrap_or(0),
         };
         if n_bytes <= SMALL_BYTES {
             return (response, None);

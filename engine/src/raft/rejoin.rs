@@ -129,7 +129,7 @@ enum Note {
 
 impl Note {
     fn message(&self, from: u64, to: u64) -> Message {
-        let encoded = postcard::to_extend(self, Vec::new());
+        let encoded = postcard::to_vec(self);
         let mut message = Message {
             to,
             from,

@@ -82,8 +82,8 @@ impl Claim {
         let length = u32::try_from(self.bytes).unwrap_or(u32::MAX);
         bytes[4..8].copy_from_slice(&length.to_le_bytes());
         let fields = [self.block, self.last_seq, self.last_index];
-        for (field, place) in fields.iter().zip(bytes[8..].chunks_exact_mut(8)) {
-            place.copy_from_slice(&field.to_le_bytes());
+        for (field, place) in fields.iter().zip(bytes[8..].as_chunks_mut().0) {
+            *place = field.to_le_bytes();
         }
         let checksum = crc32c::crc32c(&bytes[4..]);
         bytes[..4].copy_from_slice(&checksum.to_le_bytes());
@@ -113,9 +113,10 @@ impl Mark {
             .and_then(|file| file.read_from(0))
             .map_err(|error| StoreError::read(&path, error))?;
 
-        let mut claims: Vec<Claim> = bytes
-            .chunks_exact(CLAIM_BYTES)
-            .filter_map(Claim::decode)
+        let (whole, _torn) = bytes.as_chunks::<CLAIM_BYTES>();
+        let mut claims: Vec<Claim> = whole
+            .iter()
+            .filter_map(|claim| Claim::decode(claim))
             .collect();
         // A power loss may leave two claims for one block. The map keeps the larger one.
         claims.sort_by_key(|claim| claim.bytes);

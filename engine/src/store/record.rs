@@ -224,8 +224,8 @@ impl Header {
         bytes[..8].copy_from_slice(MAGIC);
         bytes[8..12].copy_from_slice(&VERSION.to_le_bytes());
         let fields = [self.block, 0, self.index, self.first_seq, self.last_seq];
-        for (field, place) in fields.iter().zip(bytes[16..].chunks_exact_mut(8)) {
-            place.copy_from_slice(&field.to_le_bytes());
+        for (field, place) in fields.iter().zip(bytes[16..].as_chunks_mut().0) {
+            *place = field.to_le_bytes();
         }
         let checksum = crc32c::crc32c(&bytes[16..]);
         bytes[12..16].copy_from_slice(&checksum.to_le_bytes());

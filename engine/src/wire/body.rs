@@ -38,9 +38,8 @@ pub fn put_text(buffer: &mut Vec<u8>, text: &str) {
 
 /// Appends a postcard-encoded value, which must be the last part of the body.
 pub(super) fn put_value(buffer: &mut Vec<u8>, value: &impl Serialize) {
-    let bytes = postcard::to_allocvec(value)
+    postcard::to_extend(value, buffer)
         .expect("these types have no map of unknown length and no failing impl");
-    buffer.extend_from_slice(&bytes);
 }
 
 /// A reader over the unread part of a frame's body.

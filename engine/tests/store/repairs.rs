@@ -77,7 +77,8 @@ fn a_cut_block_costs_what_was_behind_the_cut() {
         for (n_bytes, n_left) in [(0, 0), (30, 0), (64, 0), (164, 1), (200, 1)] {
             let disk = filled_to(10);
             disk.corrupt(&block(number), |bytes| bytes.truncate(n_bytes));
-            assert_repair_loses(&disk, &[number * 4 - 3 + n_left..=last]);
+            let lost = number * 4 - 3 + n_left..=last;
+            assert_repair_loses(&disk, &[lost]);
         }
     }
 }

@@ -18,7 +18,7 @@ pub(crate) struct Platform {
     pub(crate) triple: String,
     /// The compiler's own platform, on which build scripts and macros run.
     pub(crate) host: String,
-    /// The compiler's name and version, such as `rustc 1.95.0 (59807616e 2026-04-14)`.
+    /// The compiler's name and version, such as `rustc 1.100.1 (20ddd0171 2026-11-25)`.
     pub(crate) compiler: String,
     /// The command that starts a test, such as an emulator. It is empty for the compiler's own platform.
     pub(crate) runner: Vec<String>,

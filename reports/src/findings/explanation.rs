@@ -217,7 +217,8 @@ mod tests {
             Part::Omitted(steps) => Some(steps),
             Part::Steps(_) => None,
         });
-        assert_eq!(omitted.collect::<Vec<_>>(), [7..=20]);
+        let middle = 7..=20;
+        assert_eq!(omitted.collect::<Vec<_>>(), [middle]);
         assert!(
             !parts(&with(6, StepKind::Call("f".to_owned())))
                 .iter()

@@ -323,7 +323,7 @@ fn write_entries(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
             digest: blake3::hash(bytes).into(),
         })
         .collect();
-    let table = postcard::to_stdvec(&rows).map_err(std::io::Error::other)?;
+    let table = postcard::to_vec(&rows).map_err(std::io::Error::other)?;
     let mut file = BufWriter::with_capacity(
         1 << 16,
         File::options().write(true).create_new(true).open(path)?,

@@ -203,7 +203,7 @@ fn part<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 fn encoded<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_stdvec(value).expect("memory is all that encoding needs")
+    postcard::to_vec(value).expect("memory is all that encoding needs")
 }
 
 impl FileCode {

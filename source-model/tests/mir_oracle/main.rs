@@ -114,6 +114,10 @@ fn expected(year: &str, text: &str, problems: &mut Vec<String>) -> Answers {
     }
 
     let (kept_of, kept) = read(&std::fs::read_to_string(snapshot_path(year)).unwrap());
+    // With older answers, the compiler that we develop with would never be compared.
+    if !kept_of.starts_with(concat!("rustc ", env!("CARGO_PKG_RUST_VERSION"), ".")) {
+        problems.push(format!("{year}: renew the answers of {kept_of}"));
+    }
     match fresh {
         Ok(fresh) if kept_of == version => {
             let lines = differences(&fresh, &kept);

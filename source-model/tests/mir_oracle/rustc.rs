@@ -9,7 +9,7 @@ fn compiler() -> Command {
     Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()))
 }
 
-/// Returns the compiler version without the commit, such as `rustc 1.95.0`.
+/// Returns the compiler version without the commit, such as `rustc 1.100.1`.
 pub(crate) fn version() -> String {
     let output = compiler().arg("--version").output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();

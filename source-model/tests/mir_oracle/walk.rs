@@ -321,7 +321,7 @@ impl Walk<'_> {
             .types
             .get(&from.place.local)?
             .starts_with("std::boxed::Box<");
-        let through = ty.starts_with("std::ptr::NonNull<") && boxed;
+        let through = ty.starts_with("std::ptr::Unique<") && boxed;
         through.then(|| Place {
             local: place.local,
             steps: Vec::new(),

@@ -81,9 +81,32 @@ macro_rules! atomic {
                 self.compare_exchange(old, new, success, failure)
             }
 
-            /// Does `std`'s `fetch_update`, with a step for the load and for each exchange.
+            /// The older name of [`Self::try_update`].
             #[track_caller]
             pub fn fetch_update(
+                &self,
+                set: Ordering,
+                fetch: Ordering,
+                update: impl FnMut($ty) -> Option<$ty>,
+            ) -> Result<$ty, $ty> {
+                self.try_update(set, fetch, update)
+            }
+
+            /// Does `std`'s `update`, with the steps of [`Self::try_update`].
+            #[track_caller]
+            pub fn update(
+                &self,
+                set: Ordering,
+                fetch: Ordering,
+                mut update: impl FnMut($ty) -> $ty,
+            ) -> $ty {
+                let (Ok(old) | Err(old)) = self.try_update(set, fetch, |old| Some(update(old)));
+                old
+            }
+
+            /// Does `std`'s `try_update`, with a step for the load and for each exchange.
+            #[track_caller]
+            pub fn try_update(
                 &self,
                 set: Ordering,
                 fetch: Ordering,

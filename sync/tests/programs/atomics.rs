@@ -40,6 +40,8 @@ fn a_load_and_a_store_lose_an_update() {
 fn a_read_modify_write_loses_no_update() {
     assert!(count(|n| _ = n.fetch_add(1, SeqCst)).unwrap() > 1);
     assert!(count(|n| _ = n.fetch_update(SeqCst, SeqCst, |n| Some(n + 1))).unwrap() > 1);
+    assert!(count(|n| _ = n.try_update(SeqCst, SeqCst, |n| Some(n + 1))).unwrap() > 1);
+    assert!(count(|n| _ = n.update(SeqCst, SeqCst, |n| n + 1)).unwrap() > 1);
 }
 
 #[test]

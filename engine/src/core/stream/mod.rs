@@ -205,7 +205,7 @@ impl StreamState {
     /// Returns a digest of the whole state, for comparing replicas at the same applied index.
     pub fn hash(&self) -> u32 {
         let subjects: Vec<(&str, u64)> = self.contents.subjects().collect();
-        let bytes = postcard::to_stdvec(&(self.snapshot(), subjects))
+        let bytes = postcard::to_vec(&(self.snapshot(), subjects))
             .expect("a state holds nothing postcard refuses");
         crc32c::crc32c(&bytes)
     }

@@ -649,7 +649,8 @@ fn a_living_message_that_the_store_lost_is_an_error() {
     replica.apply(StreamEntry::Publish(message("a", 1)));
     replica.store.0.clear();
     let snapshot = replica.state.snapshot();
-    assert_eq!(snapshot.extent.missing(&replica.store), [1..=1]);
+    let first = 1..=1;
+    assert_eq!(snapshot.extent.missing(&replica.store), [first]);
     let result = replica
         .state
         .apply(2, StreamEntry::Publish(message("a", 2)), &replica.store);

@@ -86,7 +86,7 @@ impl<'t> Disposition<'t> {
             cause,
             Cause::Raced | Cause::Aborted | Cause::AwaitedLate | Cause::Overwritten
         );
-        let place = Some(at).filter(|_| names_itself);
+        let place = names_itself.then_some(at);
         Disposition {
             losses: vec![Loss { cause, at, place }],
             ..Disposition::released()

@@ -19,6 +19,10 @@ type Pointer = *mut c_void;
 macro_rules! watch {
     ($(fn $name:ident($($parameter:ident: $type:ty),*) = $number:ident($($argument:expr),*);)*) => {$(
         #[unsafe(no_mangle)]
+        #[allow(
+            invalid_runtime_symbol_definitions,
+            reason = "`open` is variadic, which Rust 1.88 cannot define; Linux passes its mode like a fixed argument"
+        )]
         unsafe extern "C" fn $name($($parameter: $type),*) -> c_int {
             // SAFETY: the caller guarantees the arguments.
             unsafe { super::c_library::call(c::$number, [$($argument as usize),*]) as c_int }

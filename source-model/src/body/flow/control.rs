@@ -415,11 +415,10 @@ impl Builder<'_> {
             // The loop takes ownership of the iterated value.
             let head = self.new_temporary();
             self.move_to(&head_value, head);
-            items = Some(head).filter(|_| {
-                !self.is_iterator(&head_value.ty)
-                    && self.owns_at(&self.index.iterated(&head_value.ty), 0)
-                    && !self.is_proving()
-            });
+            let owns_items = !self.is_iterator(&head_value.ty)
+                && self.owns_at(&self.index.iterated(&head_value.ty), 0)
+                && !self.is_proving();
+            items = owns_items.then_some(head);
         }
 
         let iterator = self.workspace_iterator(&head_value, iter.range);

@@ -415,7 +415,7 @@ impl Machine<'_> {
                 ) => open.n_done = n_done,
                 (open, _) => {
                     next.close();
-                    let origin = Some(self.site(id).span).filter(|_| via.is_some());
+                    let origin = via.is_some().then_some(self.site(id).span);
                     next.open = open.map(|inner| Open {
                         origin: origin.or(inner.origin),
                         via: via.or(inner.via),
