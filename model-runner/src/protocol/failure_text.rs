@@ -1,6 +1,8 @@
 //! The texts by which a failure is known again after edits elsewhere. Tokens and accepted results have their hashes, so they
 //! must not change. The scheduler includes this file.
 
+use std::collections::BTreeSet;
+
 use super::hash::hash_of;
 use super::panic_report::{Panic, lacks_panic, last_error, own_panics, returned_error};
 
@@ -16,8 +18,10 @@ pub(crate) const PANIC_CODE: i32 = 101;
 pub(crate) struct PrintedFailure {
     /// One panic for each place.
     panics: Vec<Panic>,
-    /// The place of the one that has ended the test.
-    fatal: Option<(String, u32)>,
+    /// The place of the last one before the test's end, which it has caused unless there is an error too.
+    last: Option<(String, u32)>,
+    /// `true` if an error was printed, which the test may have returned or only logged.
+    has_error: bool,
     /// The words for a returned error, and for an exit code that nothing explains.
     endings: Vec<String>,
 }
@@ -38,17 +42,19 @@ impl PrintedFailure {
         let n_causes = match (code, last_own) {
             (None, _) => panics.len(),
             (_, Some(own)) => own + 1,
-            _ if has_error => 0,
+            _ if has_error => (panics.iter())
+                .rposition(|panic| !panic.is_consequence())
+                .map_or(0, |cause| cause + 1),
             _ => panics.len(),
         };
         // A test without a panic of its own may have resumed that of another thread.
-        let fatal = (panics[..n_causes].last())
-            .filter(|_| code.is_some() && !has_error)
+        let last = (panics[..n_causes].last())
+            .filter(|_| code.is_some())
             .map(|panic| panic.place.clone());
         let later = panics.split_off(n_causes);
         panics.extend(later.into_iter().filter(|panic| !panic.is_consequence()));
 
-        let is_explained = |code: &i32| *code == PANIC_CODE && (has_error || fatal.is_some());
+        let is_explained = |code: &i32| *code == PANIC_CODE && (has_error || last.is_some());
         let unexplained = code.filter(|code| !is_explained(code));
         endings.extend(unexplained.map(|code| format!("Exit{code}")));
         let key = |panic: &Panic| (panic.place.clone(), panic.is_at_poison());
@@ -56,7 +62,8 @@ impl PrintedFailure {
         panics.dedup_by_key(|panic| key(panic));
         PrintedFailure {
             panics,
-            fatal,
+            last,
+            has_error,
             endings,
         }
     }
@@ -72,13 +79,18 @@ impl PrintedFailure {
             let code = source(file).and_then(|source| bare_statement(&source, *line as usize));
             let code = code.unwrap_or_else(|| gist(panic.first_line()));
             // A panic that a test expects is listed with its accepted failure, and must not stand for a silent one.
-            let role = match self.fatal.as_ref() == Some(&panic.place) {
+            let role = match self.last.as_ref() == Some(&panic.place) {
+                true if self.has_error => "panic beside an error",
                 true => "panic",
                 false => "other panic",
             };
             hash_of(EXIT_SEED.into(), &format!("{role} {code}"))
         };
-        let endings = self.endings.iter().map(|words| of_ending(words));
+        // Otherwise, an error that is accepted after a panic would also be accepted without it.
+        let endings = self.endings.iter().map(|words| match self.last {
+            Some(_) => of_ending(&format!("after a panic {words}")),
+            None => of_ending(words),
+        });
         self.panics.iter().map(of_panic).chain(endings).collect()
     }
 }
@@ -131,27 +143,29 @@ fn function_name(line: &str) -> Option<&str> {
     words.nth(1).filter(|_| line.contains("fn "))
 }
 
-/// Returns the words of a printed error without the values that vary among runs: numbers, ids, paths and lists. The names of
-/// types and variants stay.
+/// Returns the words of a printed error without what varies among runs: numbers, ids, paths, and the order and length of
+/// lists. The names of types and variants stay.
 fn gist(printed: &str) -> String {
-    let mut words = String::new();
-    let mut add = |text: &str, is_list: bool| {
-        let is_value = |word: &str| is_list || word.contains(char::is_numeric);
-        let is_kept = |word: &&str| {
-            !word.contains('/') && (word.starts_with(char::is_uppercase) || !is_value(word))
-        };
-        let is_separator = |char: char| char.is_whitespace() || "(){}],:=\"`".contains(char);
-        words.extend(text.split(is_separator).filter(is_kept));
-    };
     let plain = without_colours(printed);
     let mut parts = plain.split('[');
-    add(parts.next().unwrap_or_default(), false);
+    let mut words = String::from_iter(lasting_words(parts.next().unwrap_or_default()));
     for part in parts {
         let (list, rest) = part.split_once(']').unwrap_or(("", part));
-        add(list, true);
-        add(rest, false);
+        words.extend(BTreeSet::from_iter(lasting_words(list)));
+        words.extend(lasting_words(rest));
     }
     words
+}
+
+fn lasting_words(text: &str) -> impl Iterator<Item = &str> {
+    let is_separator = |char: char| char.is_whitespace() || "(){}],:=\"`".contains(char);
+    text.split(is_separator).filter(|word| {
+        // `read/write` is none.
+        let is_path = word.split_once('/').is_some_and(|(first, rest)| {
+            first.is_empty() || rest.contains('/') || word.contains('.')
+        });
+        !is_path && (word.starts_with(char::is_uppercase) || !word.contains(char::is_numeric))
+    })
 }
 
 fn without_colours(text: &str) -> String {
@@ -197,6 +211,42 @@ mod tests {
     }
 
     #[test]
+    fn a_printed_error_lets_no_panic_pass_for_another() {
+        let panic = |thread: &str, line: u32, message: &str| {
+            format!("thread '{thread}' panicked at a.rs:{line}:1:\n{message}\n")
+        };
+        let numbers = |parts: &[&str]| {
+            let output = parts.concat();
+            let failure = PrintedFailure::read("test", &output, &output, Some(PANIC_CODE));
+            BTreeSet::from_iter(failure.fingerprints(|_| None))
+        };
+        let error = "Error: retrying\n";
+        let known = &panic("worker", 1, "known");
+        let state = &panic(
+            "worker",
+            2,
+            "assertion failed: state != State::Disconnected",
+        );
+        let closed = &panic(
+            "worker",
+            3,
+            "called `unwrap()` on an `Err` value: RecvError",
+        );
+        let (expected, fatal) = (&panic("test", 4, "expected"), &panic("test", 5, "fatal"));
+        let cases: [(&[&str], &[&str]); 5] = [
+            (&[error], &[state, error]),
+            (&[known, error], &[closed, error]),
+            (&[error, known], &[error, closed]),
+            (&[error, expected, fatal], &[error, expected]),
+            (&[expected, error], &[expected]),
+        ];
+        for (accepted, new) in cases {
+            assert!(!numbers(new).is_subset(&numbers(accepted)), "{new:?}");
+        }
+        assert_eq!(numbers(&[error]), numbers(&[closed, error]));
+    }
+
+    #[test]
     fn errors_differ_by_their_kinds_and_not_by_their_values() {
         for (one, other) in [
             ("\"wrong order: [a, b]\"", "\"wrong order: [b, a]\""),
@@ -214,6 +264,8 @@ mod tests {
             ),
             ("\x1b[91mlost\x1b[0m", "\x1b[91mlate\x1b[0m"),
             ("Many([Lost])", "Many([Late])"),
+            ("[\"too slow\"]", "[\"corrupt\"]"),
+            ("send/recv mismatch", "read/write mismatch"),
             ("[0, 5) is lost", "[0, 5) is late"),
             ("1 update was lost", "100 coins were lost"),
             (

@@ -54,7 +54,9 @@ impl Panic {
 
     /// Returns `true` if the end of another thread can explain it.
     pub(crate) fn is_consequence(&self) -> bool {
-        self.is_at_poison() || CLOSED.iter().any(|name| self.first_line().contains(name))
+        let unwrapped = self.first_line().rsplit(": ").next().unwrap_or_default();
+        let is_closed = |name: &&str| unwrapped.trim_start_matches('"').starts_with(name);
+        self.is_at_poison() || CLOSED.iter().any(is_closed)
     }
 
     /// Returns `true` if it unwraps the error of a call that the kernel seems to lack, which is the tool's doing.
