@@ -387,6 +387,16 @@ fn a_thread_local_hides_no_race_that_comes_before_it() {
 }
 
 #[test]
+fn a_thread_local_hides_no_race_that_ends_like_it() {
+    for name in ["in_one_assertion", "in_one_helper", "as_errors"] {
+        SEARCH.assert_exit(
+            1,
+            &format!("tasks::race_and_thread_local_{name} ... FAILED"),
+        );
+    }
+}
+
+#[test]
 fn a_permit_may_be_moved_or_forgotten() {
     check(
         "hangs::moved_permit",

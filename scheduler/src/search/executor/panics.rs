@@ -3,6 +3,8 @@
 
 use super::run::{Ending, Run};
 use super::runs::Runs;
+use crate::failure_text::of_ending;
+use crate::panic_report::returned_error;
 use crate::search::base::places::Place;
 use crate::shared::Actor;
 
@@ -28,6 +30,32 @@ impl Outline {
         Outline {
             ending: run.ending,
             panics: Panics::of_last_execution(runs, run),
+        }
+    }
+}
+
+/// An [`Outline`] that also tells the callers of a shared assertion apart, and the errors that a test returns.
+#[derive(PartialEq, Eq)]
+pub(crate) struct FineOutline {
+    outline: Outline,
+    /// The lines in the stack of the test's last panic.
+    callers: Vec<Place>,
+    /// The fingerprint of the returned error.
+    error: Option<u32>,
+}
+
+impl FineOutline {
+    pub(crate) fn of_last_execution(runs: &mut Runs<'_>, run: &Run) -> FineOutline {
+        let test = Actor::Thread(run.outcome.test_thread);
+        let facts = runs.server.shared().faults.facts.iter();
+        let own = facts.filter(|fact| fact.kind.is_panic() && fact.actor == test);
+        let calls = own.last().into_iter().flat_map(|panic| panic.stack.iter());
+        let callers = Vec::from_iter(calls.filter_map(|call| runs.places.line_of_panic(&[*call])));
+        let error = returned_error(&runs.server.output()).filter(|_| callers.is_empty());
+        FineOutline {
+            outline: Outline::of_last_execution(runs, run),
+            callers,
+            error: error.map(|words| of_ending(&words)),
         }
     }
 }

@@ -8,7 +8,7 @@ pub(super) mod scenarios;
 use self::scenarios::Knowledge;
 use crate::json::Value;
 use crate::search::base::token::Schedule;
-use crate::search::executor::panics::Outline;
+use crate::search::executor::panics::FineOutline;
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::runs::Runs;
 use crate::shared::{Recording, Seen};
@@ -28,7 +28,7 @@ pub(crate) struct Oracle<'a> {
     /// The wait after which an execution that examines a hang beside timers is taken to hang too.
     pub(crate) hang_after_ns: Option<u64>,
     /// The way in which the test fails merely because its tasks run on other threads.
-    pub(crate) moved_failure: Option<Outline>,
+    pub(crate) moved_failure: Option<FineOutline>,
     pub(crate) scenarios: Knowledge,
     /// The failures after the first, as the runner gets them.
     pub(crate) further_failures: Vec<Value>,
@@ -116,7 +116,7 @@ impl<'a> Oracle<'a> {
     pub(crate) fn has_only_moved(&mut self, run: &Run) -> bool {
         may_have_moved(run)
             && self.moved_failure.is_some()
-            && Some(Outline::of_last_execution(&mut self.runs, run)) == self.moved_failure
+            && Some(FineOutline::of_last_execution(&mut self.runs, run)) == self.moved_failure
     }
 }
 

@@ -5,7 +5,7 @@ use crate::random::mix;
 use crate::search::base::notes::LimitReached;
 use crate::search::base::token::Schedule;
 use crate::search::executor::judge::LIVELOCK_FACTOR;
-use crate::search::executor::panics::Outline;
+use crate::search::executor::panics::FineOutline;
 use crate::search::executor::run::{Ending, Run};
 use crate::search::explain::cause::{self, Cause};
 use crate::search::explain::probe::well_past;
@@ -76,12 +76,16 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
     if moved.ending == Ending::Passed && matches!(failed.ending, Ending::Failed(_)) {
         plan.rotates_workers = true;
         let rotated = oracle.run(&Schedule::of(plan))?;
-        if !has_failed(&rotated) || !cause::is_in_order_of(oracle, &rotated, &moved) {
+        // The search may have met a race instead, which can end in the same assertion.
+        if !has_failed(&rotated)
+            || !cause::is_in_order_of(oracle, &rotated, &moved)
+            || Cause::find(oracle, failed).may_be_race()
+        {
             return None;
         }
         moved = oracle.run(&rotated.schedule)?;
     }
-    let outline = Outline::of_last_execution(&mut oracle.runs, &moved);
+    let outline = FineOutline::of_last_execution(&mut oracle.runs, &moved);
     let fails = has_failed(&moved) || (is_livelock && moved.ending == Ending::Steps);
     if !fails || moved.has_cycle() || Cause::find(oracle, &moved).may_be_race() {
         return None;
@@ -122,7 +126,7 @@ fn other_failure(
         if run.has_cycle() {
             return Ok(Some(run));
         }
-        let outline = Outline::of_last_execution(&mut oracle.runs, &run);
+        let outline = FineOutline::of_last_execution(&mut oracle.runs, &run);
         if has_failed(&run) && !oracle.has_only_moved(&run) && !examined.contains(&outline) {
             if Cause::find(oracle, &run).may_be_race() {
                 return Ok(Some(run));
