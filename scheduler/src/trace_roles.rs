@@ -87,6 +87,7 @@ impl Name {
             ("core", "Waker", "clone" | "clone_from" | "will_wake") => TraceRole::KeepsWaker,
             ("core", "Waker", "wake" | "wake_by_ref") => TraceRole::Wakes,
             ("core", _, "fetch_update" | "try_update") => TraceRole::UpdatesAtomic,
+            ("core", atomic, "update") if atomic.starts_with("Atomic") => TraceRole::UpdatesAtomic,
             ("std" | "lock_api" | "tokio", guard, "deref") if guard.ends_with("Guard") => {
                 TraceRole::Borrows(Borrow::Shared)
             }
