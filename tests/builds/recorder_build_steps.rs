@@ -97,6 +97,13 @@ fn no_option_or_slip_lets_a_script_replace_an_edit() {
     let run = |command: &str| run_in_user(&top, &format!(r#""$TOOL" {command}"#));
     run("test --test build_script_output").assert_exit(0, "is_no_script ... ok");
 
+    let flags = r#"--config 'build.rustflags=["--cfg", "test"]'"#;
+    run_in_user(&top, &format!("cargo build {flags}")).assert_exit(0, "");
+    top.write("user/limit", "21");
+    run(&format!("build {flags}")).assert_exit(0, "");
+    assert_eq!(top.read("user/limit"), "21");
+    run_in_user(&top, "cargo build").assert_exit(0, "");
+
     top.write("user/limit", "21");
     fs::remove_dir_all(top.0.join("user/target/interlock")).unwrap();
     run(r#"run -qp user --bin first --config 'build.rustc-wrapper=""'"#).assert_exit(0, "");

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use super::Products;
 use super::files::{digest, replace};
-use super::layout::script_output;
+use crate::process::cargo_layout::script_output;
 use crate::suite::instrumented::LocalPackage;
 
 /// The start of the names of the variables with the stamps.

@@ -13,7 +13,6 @@ mod generated_files;
 pub(crate) mod instrument;
 mod invocation;
 pub(crate) mod launcher;
-pub(crate) mod layout;
 mod macros;
 mod mirror;
 pub(crate) mod patches;

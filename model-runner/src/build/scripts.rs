@@ -12,7 +12,8 @@ use super::files::{digest, replace};
 use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
 use super::wrapper::FOLDER_VARIABLE;
-use super::{generated_files, layout, mirror};
+use super::{generated_files, mirror};
+use crate::process::cargo_layout::script_output;
 use crate::process::temporary_copy::temporary_copy_around;
 
 /// The first argument with which a stub starts this command.
@@ -57,7 +58,10 @@ pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> 
 /// Returns `true` if this compiles a build script, and no test, program or example that is named like one.
 fn is_script(rustc: &Invocation) -> bool {
     let name = rustc.crate_name();
-    let is_test = rustc.has("--test") || rustc.values_of("--cfg").any(|cfg| cfg == "test");
+    // A test without a harness has no `--test`, and the user's flags may give a script `--cfg test`.
+    let is_integration_test = rustc.values_of("--cfg").any(|cfg| cfg == "test")
+        && std::env::var_os("CARGO_TARGET_TMPDIR").is_some();
+    let is_test = rustc.has("--test") || is_integration_test;
     let is_target = std::env::var("CARGO_BIN_NAME").is_ok_and(|it| it.replace('-', "_") == name);
     name.starts_with("build_script_") && rustc.is_program() && !is_test && !is_target
 }
@@ -158,7 +162,7 @@ fn sets_other_variables(result: &Output, ordinary: &Path) -> bool {
     let own = std::env::var("OUT_DIR").unwrap_or_default();
     let printed =
         String::from_utf8_lossy(&result.stdout).replace(&own, &ordinary.to_string_lossy());
-    let earlier = fs::read_to_string(layout::script_output(ordinary)).unwrap_or_default();
+    let earlier = fs::read_to_string(script_output(ordinary)).unwrap_or_default();
     let mut variables = printed.lines().filter(|line| line.contains(":rustc-env="));
     variables.any(|line| earlier.lines().all(|known| known != line))
 }
@@ -239,7 +243,7 @@ fn ordinary_out_dir(folder: &Path, package: &Path) -> Option<PathBuf> {
 
 /// Gives cargo the result that the script had in the user's build, without running it.
 fn repeat_ordinary_run(folder: &Path, out_dir: &Path) -> io::Result<ExitStatus> {
-    let printed = layout::script_output(out_dir);
+    let printed = script_output(out_dir);
     let mut stdout = io::stdout();
     let output = fs::read(&printed)?;
     stdout.write_all(&output)?;

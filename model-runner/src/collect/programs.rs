@@ -10,8 +10,9 @@ use std::path::PathBuf;
 
 use cargo_metadata::{Artifact, CrateType, Target};
 
-use crate::build::{Products, TestBinary, cargo, layout};
+use crate::build::{Products, TestBinary, cargo};
 use crate::discover::FoundModel;
+use crate::process::cargo_layout;
 use crate::process::late_builds::Steps;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
@@ -141,7 +142,8 @@ impl OrdinaryBuild<'_> {
         let mut folders = profiles.map(|it| it.path()).flat_map(|profile| {
             let shared = ["", "deps", "examples"].map(|name| profile.join(name));
             let packages = self.workspace.packages.iter();
-            let own = packages.flat_map(move |package| layout::out_dirs(&profile, &package.name));
+            let own =
+                packages.flat_map(move |package| cargo_layout::out_dirs(&profile, &package.name));
             shared.into_iter().chain(own)
         });
         folders.any(|folder| names.iter().any(|name| folder.join(name).is_file()))

@@ -18,8 +18,7 @@ use interlock_source::internal::{RealPath, tool_directory};
 use super::notice::FileNotice;
 use super::project::{caches, may_use_real_files, project_of};
 use super::temporary_copy::temporary_copy_around;
-use super::{read_only, used_files};
-use crate::build::layout;
+use super::{cargo_layout, read_only, used_files};
 
 /// The `TMPDIR` of a read-only build, in the target directory.
 const TEMPORARY_FOLDER: &str = "interlock-tmp";
@@ -306,8 +305,8 @@ impl UsersFiles {
         let mut inputs = Vec::new();
         for profile in profiles {
             let runs = self.scripted.iter().flat_map(|(package, folder)| {
-                let out_dirs = layout::out_dirs(&profile, package).into_iter();
-                out_dirs.map(move |out_dir| (layout::script_output(&out_dir), folder))
+                let out_dirs = cargo_layout::out_dirs(&profile, package).into_iter();
+                out_dirs.map(move |out_dir| (cargo_layout::script_output(&out_dir), folder))
             });
             for (output, folder) in runs {
                 let output = fs::read_to_string(output).unwrap_or_default();

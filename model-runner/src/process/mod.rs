@@ -1,6 +1,7 @@
 //! Child processes: their output, their limits, and their private copies of the user's files.
 
 pub(crate) mod capture;
+pub(crate) mod cargo_layout;
 pub(crate) mod child;
 pub(crate) mod interrupt;
 #[cfg(unix)]
