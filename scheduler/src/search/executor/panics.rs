@@ -48,8 +48,10 @@ impl FineOutline {
     pub(crate) fn of_last_execution(runs: &mut Runs<'_>, run: &Run) -> FineOutline {
         let test = Actor::Thread(run.outcome.test_thread);
         let facts = runs.server.shared().faults.facts.iter();
-        let own = facts.filter(|fact| fact.kind.is_panic() && fact.actor == test);
-        let calls = own.last().into_iter().flat_map(|panic| panic.stack.iter());
+        let own = facts
+            .rev()
+            .find(|fact| fact.kind.is_panic() && fact.actor == test);
+        let calls = own.into_iter().flat_map(|panic| panic.stack.iter());
         let callers = Vec::from_iter(calls.filter_map(|call| runs.places.line_of_panic(&[*call])));
         let error = returned_error(&runs.server.output()).filter(|_| callers.is_empty());
         FineOutline {
