@@ -388,7 +388,12 @@ fn a_thread_local_hides_no_race_that_comes_before_it() {
 
 #[test]
 fn a_thread_local_hides_no_race_that_ends_like_it() {
-    for name in ["in_one_assertion", "in_one_helper", "as_errors"] {
+    for name in [
+        "in_one_assertion",
+        "of_the_test",
+        "in_one_helper",
+        "as_errors",
+    ] {
         SEARCH.assert_exit(
             1,
             &format!("tasks::race_and_thread_local_{name} ... FAILED"),

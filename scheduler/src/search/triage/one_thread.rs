@@ -85,11 +85,16 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
         }
         moved = oracle.run(&rotated.schedule)?;
     }
-    let outline = FineOutline::of_last_execution(&mut oracle.runs, &moved);
+    let mut outline = FineOutline::of_last_execution(&mut oracle.runs, &moved);
     let fails = has_failed(&moved) || (is_livelock && moved.ending == Ending::Steps);
     if !fails || moved.has_cycle() || Cause::find(oracle, &moved).may_be_race() {
         return None;
     }
+    // A message with a thread's id or a random number differs without a race.
+    plan.seed = mix(plan.seed, 1);
+    plan.rotates_workers = !plan.rotates_workers;
+    let again = oracle.run(&Schedule::of(plan))?;
+    outline.confirm_message(&FineOutline::of_last_execution(&mut oracle.runs, &again));
     oracle.moved_failure = Some(outline);
     Some(moved)
 }
@@ -127,7 +132,8 @@ fn other_failure(
             return Ok(Some(run));
         }
         let outline = FineOutline::of_last_execution(&mut oracle.runs, &run);
-        if has_failed(&run) && !oracle.has_only_moved(&run) && !examined.contains(&outline) {
+        let is_examined = examined.iter().any(|it: &FineOutline| it.is_at(&outline));
+        if has_failed(&run) && !oracle.has_only_moved(&run) && !is_examined {
             if Cause::find(oracle, &run).may_be_race() {
                 return Ok(Some(run));
             }
