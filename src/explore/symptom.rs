@@ -35,9 +35,7 @@ impl Symptom {
     /// Returns the symptoms of a result, in a run with the `enabled` kinds of fault. A pass has none.
     pub(super) fn of(result: &TestResult, enabled: FaultKinds) -> Vec<Symptom> {
         let failure = result.run.failure.clone().unwrap_or_default();
-        // Either test of a pair may be the victim, at any of its statements.
-        let is_pair = !result.shared.is_empty();
-        let mut symptoms = Symptom::of_failure(&failure, !is_pair && !failure.has_too_many_forms());
+        let mut symptoms = Symptom::of_failure(&failure, !failure.has_too_many_forms());
         let kind = match (&result.outcome, failure.has_passed_otherwise) {
             (TestOutcome::Failed, None | Some(true)) => return symptoms,
             // Whether plain runs share that failure is a matter of luck.

@@ -275,6 +275,33 @@ fn keeps(slot: usize, value: u8) {
 #[test] fn slot_d() { keeps(if has("careless") { 1 } else { 2 }, 4) }
 "#;
 
+/// With the file `new`, one more assertion fails, and only while both tests run.
+const PAIR_WITH_TWO_BUGS: &str = r#"
+use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
+static SLOT: AtomicU8 = AtomicU8::new(0);
+static N_USERS: AtomicU8 = AtomicU8::new(0);
+fn keeps(value: u8) {
+    SLOT.store(value, SeqCst);
+    assert_eq!(SLOT.load(SeqCst), value);
+    let n_others = N_USERS.fetch_add(1, SeqCst);
+    N_USERS.fetch_sub(1, SeqCst);
+    assert!(n_others == 0 || !std::path::Path::new("new").exists(), "crowded");
+}
+#[test] fn one() { keeps(1) }
+#[test] fn two() { keeps(2) }
+"#;
+
+#[test]
+fn an_accepted_pair_is_searched_for_other_failures() {
+    let scratch = Scratch::with_warm_target("explore-accept-pair-twice");
+    scratch.package(PAIR_WITH_TWO_BUGS);
+    let explore = |flag: &str| scratch.run(&["test", "--explore", flag]);
+    explore("--accept").assert_exit(0, "1 accepted");
+    explore("--seed=1").assert_exit(0, "1 accepted");
+    scratch.write("new", "");
+    explore("--seed=1").assert_exit(1, "crowded");
+}
+
 #[test]
 fn an_accepted_test_or_pair_hides_no_other_pair() {
     let scratch = Scratch::with_warm_target("explore-accept-pairs");

@@ -33,11 +33,8 @@ impl Panic {
         let (place, rest) = report.split_once(":\n")?;
         let (place, _column) = place.rsplit_once(':')?;
         let (file, line) = place.rsplit_once(':')?;
-        let text = Vec::from_iter(rest.lines().take_while(|line| {
-            !is_result_line(line) && !AFTER_PANIC.iter().any(|start| line.starts_with(start))
-        }));
         Some(Panic {
-            message: text.join("\n").trim_end().to_owned(),
+            message: up_to_next_report(rest),
             place: (file.to_owned(), line.parse().ok()?),
         })
     }
@@ -92,12 +89,14 @@ pub(crate) fn is_result_line(line: &str) -> bool {
     line.starts_with("test ") && (line.ends_with(" ... ok") || line.ends_with(" ... FAILED"))
 }
 
-/// Returns the last text after all panics that may be a returned error. Other output may precede it in its line.
+/// Returns the last text after all panics that may be a returned error, with all its lines. Other output may precede it in
+/// its line.
 pub(crate) fn last_error(output: &str) -> Option<String> {
     let after_panics = between_panics(output).last()?;
     let (at, _) = after_panics.rmatch_indices(ERROR).next()?;
     let line_start = after_panics[..at].rfind('\n').map_or(0, |at| at + 1);
-    Some(with_causes(after_panics[line_start..].split_once(ERROR)?.1))
+    let (_, error) = after_panics[line_start..].split_once(ERROR)?;
+    Some(up_to_next_report(error))
 }
 
 /// Returns the last error that begins a line, as a returned one does. Other threads may panic or hang after it.
@@ -116,6 +115,14 @@ fn between_panics(output: &str) -> impl Iterator<Item = &str> {
     let parts = output.split(PANIC);
     let after = parts.clone().skip(1);
     (parts.take(1)).chain(after.map(|report| report.splitn(3, '\n').nth(2).unwrap_or_default()))
+}
+
+/// Returns the lines of a message, which ends where `std` or libtest print something else.
+fn up_to_next_report(text: &str) -> String {
+    let lines = text.lines().take_while(|line| {
+        !is_result_line(line) && !AFTER_PANIC.iter().any(|start| line.starts_with(start))
+    });
+    Vec::from_iter(lines).join("\n").trim_end().to_owned()
 }
 
 /// Returns the first line of a text, with the causes that `anyhow` and `eyre` list below it.

@@ -113,6 +113,8 @@ mod tests {
                 "Error: Empty\n\nCaused by:\n    a reset\n",
                 Some(PANIC_CODE),
             ),
+            ("Error: Empty\nthe log is lost\n", Some(PANIC_CODE)),
+            ("Error: Empty\nthe log is late\n", Some(PANIC_CODE)),
             ("Error: \n   0: refused\n", Some(PANIC_CODE)),
             ("Error: \n   0: too late\n", Some(PANIC_CODE)),
             (".Error: Busy\n", Some(PANIC_CODE)),

@@ -374,11 +374,16 @@ impl<'a> BinarySearch<'a> {
         );
         let limits = (models.iter().zip(pairs))
             .map(|(model, pair)| (model.id.clone(), self.limits_of(*pair)));
-        let accepted = (models.iter().zip(pairs))
-            .map(|(model, pair)| (model.name.clone(), self.own_failures_of(*pair)));
+        let accepted = (models.iter().zip(pairs)).map(|(model, pair)| {
+            let mut entries = self.own_failures_of(*pair);
+            let of_pair = self.request.search.accepted.get(&model.name);
+            entries.extend(of_pair.into_iter().flatten().cloned());
+            (model.name.clone(), entries)
+        });
         let search = ExploreOptions {
             limits: limits.collect(),
             accepted: accepted.collect(),
+            accepts_all: self.request.search.accepts_all,
             ..self.plain_search()
         };
         let results = self.explore_quietly(&models, &search, on_event);
