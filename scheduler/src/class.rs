@@ -312,6 +312,13 @@ impl Name {
         }
     }
 
+    /// Returns `true` for a thread-local that the tasks of one thread may share. Those of runtimes, locks and
+    /// channels belong to their thread.
+    pub(crate) fn is_shared_by_tasks(&self, tested: &[String]) -> bool {
+        let name = self.path.split(':').next().unwrap_or_default();
+        LOGGERS.contains(&name) || (!TRUSTED.contains(&name) && tested.iter().any(|it| it == name))
+    }
+
     /// Returns the function's class. `test` is the test's path in its crate.
     pub(crate) fn class(&self, tested: &[String], test: &str) -> Class {
         let owner = self.owner(tested);

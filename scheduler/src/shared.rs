@@ -14,7 +14,7 @@ pub(crate) use self::seen::Seen;
 pub(crate) use self::sets::{CodeAddresses, HashBits};
 use crate::busy_calls::{BusyCalls, Computation};
 use crate::changes::Changes;
-use crate::faults::{FaultLog, FaultPlan};
+use crate::faults::{ArrayVec, FaultLog, FaultPlan};
 use crate::known_functions::RollCall;
 use crate::subject::Subject;
 use crate::sys::Ports;
@@ -32,6 +32,8 @@ pub(crate) const FRAMES_MAX: usize = 160;
 pub(crate) const THREADS_MAX: usize = 1_024;
 /// The number of calls that are known to take a lock.
 const ACQUISITIONS_MAX: usize = 1 << 13;
+/// The number of thread-locals that tasks can share.
+const THREAD_LOCALS_MAX: usize = 256;
 /// The day of a plan that asks for the real date.
 pub(crate) const REAL_DAY: u16 = u16::MAX;
 
@@ -89,6 +91,8 @@ pub(crate) struct Shared {
     pub(crate) changes: Changes,
     pub(crate) list: ListText,
     pub(crate) scenario: ScenarioLog,
+    /// The start and end of each variable that [`Plan::shares_thread_locals`] covers, within a thread's block.
+    pub(crate) thread_locals: ArrayVec<(usize, usize), THREAD_LOCALS_MAX>,
 }
 
 impl Shared {
@@ -203,6 +207,8 @@ pub(crate) struct Plan {
     pub(crate) lingers: bool,
     /// `true` if a worker gives way after each poll, so that the next one goes to another. No token has such a plan.
     pub(crate) rotates_workers: bool,
+    /// `true` if the test's thread and its workers have the same thread-locals (`execution/thread_locals.rs`).
+    pub(crate) shares_thread_locals: bool,
     /// The number of the decision around which events are recorded too.
     pub(crate) focus: u64,
     pub(crate) n_given: usize,

@@ -366,7 +366,12 @@ fn only_an_assumption_in_test_code_is_blamed_on_the_test() {
 #[test]
 fn a_test_that_needs_its_thread_is_explored_on_it() {
     SEARCH.assert_exit(1, "tasks::thread_local_of_two_tasks ... ok (200 executions");
-    for name in ["thread_local", "thread_local_of_a_busy_task"] {
+    for name in [
+        "thread_local",
+        "thread_local_of_a_busy_task",
+        "thread_local_beside_a_printed_order",
+        "thread_local_of_each_poll",
+    ] {
         SEARCH.assert_exit(
             1,
             &format!("tasks::{name} ... ok (200 executions on one thread"),
@@ -393,12 +398,16 @@ fn a_thread_local_hides_no_race_that_ends_like_it() {
         "of_the_test",
         "in_one_helper",
         "as_errors",
+        "in_turn",
+        "with_a_varying_message",
     ] {
         SEARCH.assert_exit(
             1,
             &format!("tasks::race_and_thread_local_{name} ... FAILED"),
         );
     }
+    explore(&["--replay", "tasks::race_and_thread_local_in_turn"])
+        .assert_exit(1, "read `0` from `N_SERVED` before");
 }
 
 #[test]

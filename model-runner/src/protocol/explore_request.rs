@@ -18,6 +18,9 @@ pub(crate) const FURTHER_FAILURES_MAX: usize = 32;
 /// The variable that is set for a plain run whose test is known to do without io_uring.
 pub(crate) const FALLBACK_VARIABLE: &str = "INTERLOCK_OVERLAY_HAS_FALLBACK";
 
+/// The line that asks the symbolizer for the thread-locals of its binary.
+pub(crate) const THREAD_LOCALS_REQUEST: &str = "thread-locals";
+
 /// The budget and the strategy of a search. A field that is `None` has the scheduler's default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExploreRequest {

@@ -410,6 +410,9 @@ impl Execution {
                     Seen::THREADS
                 });
                 self.n_polls += 1;
+                if parent.is_in_worker && parent.task == 0 {
+                    self.join_sharing(me);
+                }
                 self.threads[me].operation = Operation {
                     names_task: Some(self.n_polls),
                     ..Operation::default()
@@ -489,6 +492,9 @@ impl Execution {
                 self.settles_since = Some(self.shared.outcome.n_steps);
                 return Then::Settle;
             }
+        }
+        if frame.role == Role::PollsTask && self.top(me).task == 0 {
+            self.leave_sharing(me);
         }
         if frame.role == Role::PollsTask && self.shared.plan.rotates_workers {
             self.threads[me].operation.follows_poll = true;

@@ -34,6 +34,7 @@ mod set_up;
 mod spawners;
 mod stalls;
 mod tasks;
+mod thread_locals;
 mod threads;
 mod tracer;
 mod uses;
@@ -122,6 +123,7 @@ pub(crate) struct Execution {
     run_stack: policy::RunStack,
     sampler: Sampler,
     ranks: ranks::Ranks,
+    sharing: thread_locals::Sharing,
     entropy: entropy::Entropy,
     coordinator: scenario::Coordinator,
 }
@@ -202,6 +204,7 @@ impl Execution {
             run_stack: policy::RunStack::new(&plan),
             sampler: Sampler::new(&plan),
             ranks: ranks::Ranks::default(),
+            sharing: thread_locals::Sharing::default(),
             coordinator: scenario::Coordinator::default(),
         };
         execution.choose_code();

@@ -124,6 +124,7 @@ impl Execution {
         self.shared.outcome.is_clock_paused = starts_paused;
         self.saw(Seen::MADE_PARALLEL);
         self.forgo_workers_beside_local_set();
+        self.begin_sharing(me);
         N_PROCESSORS
     }
 

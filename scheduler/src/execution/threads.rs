@@ -272,6 +272,9 @@ impl Execution {
         self.threads[me].is_eager = false;
         self.count_step(me, pause);
         let next = self.next_thread();
+        if self.is_sharing() {
+            self.hand_over(me, pause, next);
+        }
         self.shared.outcome.usage.n_switches += u64::from(next != me);
         if matches!(self.threads[me].state, State::Blocked { .. }) {
             self.clock.count_wake();

@@ -89,6 +89,7 @@ pub(crate) use linux::replay::{
 };
 pub(crate) use linux::set_up_server::serve_from_here;
 pub(crate) use linux::tasks::{descendants, has_busy_sibling};
+pub(crate) use linux::thread_locals::ThreadLocals;
 pub(crate) use patch::{is_code_patched, restore_code, restore_functions};
 pub(crate) use running::{switch_to, with, with_stale_frames};
 pub(crate) use shadow_stack::{FastPath, ShadowStack};

@@ -12,6 +12,7 @@ use object::{Endianness, Object, ObjectSection, ObjectSymbol, SymbolKind};
 
 use super::demangle::demangle;
 use crate::build::files::replace;
+use crate::protocol::explore_request::THREAD_LOCALS_REQUEST;
 
 /// The first argument of the symbolizer.
 pub(crate) const SYMBOLIZER_ARGUMENT: &str = "--interlock-symbolize";
@@ -62,12 +63,21 @@ fn modified(file: &Path) -> io::Result<SystemTime> {
 }
 
 /// Answers each address on stdin with a JSON line that has the file, line, column and name of each
-/// function there, inlined ones first.
+/// function there, inlined ones first. Also answers [`THREAD_LOCALS_REQUEST`].
 pub(crate) fn symbolize(binary: &Path) -> io::Result<()> {
     let failed = |error: Box<dyn std::error::Error>| io::Error::other(error.to_string());
     let debug_information = addr2line::Loader::new(binary).map_err(failed)?;
     for request in io::stdin().lock().lines() {
-        let address = request?.parse().map_err(io::Error::other)?;
+        let request = request?;
+        if request == THREAD_LOCALS_REQUEST {
+            writeln!(
+                io::stdout(),
+                "{}",
+                serde_json::json!(thread_locals(binary)?)
+            )?;
+            continue;
+        }
+        let address = request.parse().map_err(io::Error::other)?;
         let mut frames = debug_information.find_frames(address).map_err(failed)?;
         let mut lines = Vec::new();
         while let Some(frame) = frames.next().map_err(io::Error::other)? {
@@ -79,4 +89,15 @@ pub(crate) fn symbolize(binary: &Path) -> io::Result<()> {
         writeln!(io::stdout(), "{}", serde_json::json!(lines))?;
     }
     Ok(())
+}
+
+/// Returns the name, the offset in a thread's block, and the size of each thread-local.
+fn thread_locals(binary: &Path) -> io::Result<Vec<(String, u64, u64)>> {
+    let bytes = std::fs::read(binary)?;
+    let file = ElfFile64::<Endianness>::parse(&*bytes).map_err(io::Error::other)?;
+    let variables = file.symbols().filter(|it| it.kind() == SymbolKind::Tls);
+    Ok(Vec::from_iter(variables.map(|variable| {
+        let name = demangle(variable.name().unwrap_or_default());
+        (name, variable.address(), variable.size())
+    })))
 }

@@ -1,10 +1,13 @@
 //! The client of the symbolizer (`model-runner/src/build/instrument/symbols.rs`): a process that reads the
 //! test binary's debug information.
 
+use std::fmt::Display;
 use std::io::{self, BufRead, BufReader, Write};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 
+use crate::explore_request::THREAD_LOCALS_REQUEST;
 use crate::json::Value;
 use crate::sys;
 
@@ -39,13 +42,23 @@ impl<'a> Symbolizer<'a> {
 
     /// Returns the line of each function at an address of the binary's file, inlined ones first.
     pub(crate) fn lines_at(&mut self, address: usize) -> Vec<Option<Line>> {
+        self.ask(address).iter().map(parse_line).collect()
+    }
+
+    /// Returns the name of each thread-local, and its bytes within a thread's block.
+    pub(crate) fn thread_locals(&mut self) -> Vec<(String, Range<usize>)> {
+        let answer = self.ask(THREAD_LOCALS_REQUEST);
+        answer.iter().filter_map(parse_variable).collect()
+    }
+
+    fn ask(&mut self, request: impl Display) -> Vec<Value> {
         let Ok(connection) = self
             .connection
             .get_or_insert_with(|| Connection::open(self.command))
         else {
             return Vec::new();
         };
-        connection.ask(address).unwrap_or_else(|error| {
+        connection.ask(request).unwrap_or_else(|error| {
             self.connection = Some(Err(error));
             Vec::new()
         })
@@ -79,15 +92,21 @@ impl Connection {
         })
     }
 
-    fn ask(&mut self, address: usize) -> io::Result<Vec<Option<Line>>> {
-        self.requests.write_all(format!("{address}\n").as_bytes())?;
+    fn ask(&mut self, request: impl Display) -> io::Result<Vec<Value>> {
+        self.requests.write_all(format!("{request}\n").as_bytes())?;
         let mut answer = String::new();
         self.answers.read_line(&mut answer)?;
-        let Some(Value::Array(frames)) = Value::parse(&answer) else {
-            return Err(io::Error::other("the symbolizer gave no answer"));
-        };
-        Ok(frames.iter().map(parse_line).collect())
+        match Value::parse(&answer) {
+            Some(Value::Array(items)) => Ok(items),
+            _ => Err(io::Error::other("the symbolizer gave no answer")),
+        }
     }
+}
+
+fn parse_variable(variable: &Value) -> Option<(String, Range<usize>)> {
+    let (start, size) = (variable[1].as_u64()?, variable[2].as_u64()?);
+    let bytes = start as usize..(start + size) as usize;
+    Some((variable[0].as_str()?.to_owned(), bytes))
 }
 
 fn parse_line(frame: &Value) -> Option<Line> {

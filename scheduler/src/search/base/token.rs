@@ -10,7 +10,7 @@
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
 //! After the `o`, `g` marks a build of several members together, `t` varies the time of day, and `w` lets a program wait for ever. `v` ends an execution whose state
 //! repeats, `p` lets a test wait for days, `m` mutes loggers, `k` is the plan's `keeps_workers`, `i` its
-//! `interrupts_calls`, `h` its `watches_call`, and `l` with a digit is the plan's `slice_shift`.
+//! `interrupts_calls`, `h` its `watches_call`, `q` its `shares_thread_locals`, and `l` with a digit is the plan's `slice_shift`.
 //! Then comes a scenario, between `s` and `_`; one with the long timeout begins with `S`.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
@@ -100,6 +100,11 @@ impl Schedule {
         let workers = if self.plan.keeps_workers { "k" } else { "" };
         let calls = if self.plan.interrupts_calls { "i" } else { "" };
         let watch = if self.plan.watches_call { "h" } else { "" };
+        let locals = if self.plan.shares_thread_locals {
+            "q"
+        } else {
+            ""
+        };
         let slice = match self.plan.slice_shift {
             0 => String::new(),
             shift => format!("l{shift}"),
@@ -108,7 +113,7 @@ impl Schedule {
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{members}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{members}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{locals}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -144,6 +149,7 @@ impl Schedule {
         let (keeps_workers, seed) = letter(&[(true, 'k')], seed).unwrap_or((false, seed));
         let (interrupts_calls, seed) = letter(&[(true, 'i')], seed).unwrap_or((false, seed));
         let (watches_call, seed) = letter(&[(true, 'h')], seed).unwrap_or((false, seed));
+        let (shares_thread_locals, seed) = letter(&[(true, 'q')], seed).unwrap_or((false, seed));
         let (slice_shift, seed) = split_slice_shift(seed)?;
         let (scenario, seed) = split_scenario(seed)?;
         let (set_up_seed, seed) = match seed.split_once('+') {
@@ -164,6 +170,7 @@ impl Schedule {
             keeps_workers,
             interrupts_calls,
             watches_call,
+            shares_thread_locals,
             slice_shift,
             emulation,
             numbers,
@@ -386,6 +393,7 @@ mod tests {
                 keeps_workers: random.one_in(2),
                 interrupts_calls: random.one_in(2),
                 watches_call: random.one_in(2),
+                shares_thread_locals: random.one_in(2),
                 slice_shift: random.among(&[0, 3, SLICE_SHIFT_MAX]),
                 is_parallel,
                 may_pause_clock: is_parallel && random.one_in(2),

@@ -4,7 +4,7 @@
 use super::run::{Ending, Run};
 use super::runs::Runs;
 use crate::failure_text::of_ending;
-use crate::panic_report::{own_panics, returned_error};
+use crate::panic_report::returned_error;
 use crate::search::base::places::Place;
 use crate::shared::Actor;
 
@@ -34,15 +34,14 @@ impl Outline {
     }
 }
 
-/// An [`Outline`] that also tells the callers of a shared assertion apart, its values, and the errors that a test returns.
+/// An [`Outline`] that also tells the callers of a shared assertion apart, and the errors that a test returns.
+#[derive(PartialEq, Eq)]
 pub(crate) struct FineOutline {
     outline: Outline,
     /// The lines in the stack of the test's last panic.
     callers: Vec<Place>,
     /// The fingerprint of the returned error.
     error: Option<u32>,
-    /// The message of the last panic at the test's line, unless it is known to vary.
-    message: Option<String>,
 }
 
 impl FineOutline {
@@ -54,33 +53,12 @@ impl FineOutline {
             .find(|fact| fact.kind.is_panic() && fact.actor == test);
         let calls = own.into_iter().flat_map(|panic| panic.stack.iter());
         let callers = Vec::from_iter(calls.filter_map(|call| runs.places.line_of_panic(&[*call])));
-        let output = runs.server.output();
-        let error = returned_error(&output).filter(|_| callers.is_empty());
-        let printed = own_panics(&output).map(|(_, panic)| panic);
-        let is_own = |line: u32| callers.iter().any(|(_, caller)| *caller == line);
-        let message = printed.filter(|panic| is_own(panic.place.1)).last();
+        let error = returned_error(&runs.server.output()).filter(|_| callers.is_empty());
         FineOutline {
             outline: Outline::of_last_execution(runs, run),
-            error: error.map(|words| of_ending(&words)),
-            message: message.map(|panic| panic.message),
             callers,
+            error: error.map(|words| of_ending(&words)),
         }
-    }
-
-    /// Returns `true` if `other` is this failure again.
-    pub(crate) fn covers(&self, other: &FineOutline) -> bool {
-        self.is_at(other) && (self.message.is_none() || self.message == other.message)
-    }
-
-    /// Returns `true` if two failures differ at most in their values.
-    pub(crate) fn is_at(&self, other: &FineOutline) -> bool {
-        (&self.outline, &self.callers, self.error) == (&other.outline, &other.callers, other.error)
-    }
-
-    /// Forgets the message, unless another execution of this failure has it too.
-    pub(crate) fn confirm_message(&mut self, other: &FineOutline) {
-        self.message
-            .take_if(|it| other.message.as_ref() != Some(it));
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::files::{Changing, Settled};
 use super::run::{Ending, Run, ending};
+use crate::class::Name;
 use crate::search::base::places::Places;
 use crate::search::base::token::Schedule;
 use crate::search::base::{output, protocol};
@@ -59,6 +60,8 @@ pub(crate) struct Runs<'a> {
     /// `true` once one has failed, unless that was the scheduler's doing.
     pub(crate) has_failed: bool,
     pub(super) changing: Changing,
+    /// `true` once the shared memory has the thread-locals.
+    knows_thread_locals: bool,
 }
 
 impl<'a> Runs<'a> {
@@ -84,6 +87,7 @@ impl<'a> Runs<'a> {
             has_passed: false,
             has_failed: false,
             changing: Changing::of(settings),
+            knows_thread_locals: false,
             report_work_max: u64::MAX,
         }
     }
@@ -106,6 +110,9 @@ impl<'a> Runs<'a> {
     ) -> Option<Run> {
         if self.server.is_abandoned() || Instant::now() >= self.deadline {
             return None;
+        }
+        if schedule.plan.shares_thread_locals && !self.knows_thread_locals {
+            self.list_thread_locals();
         }
         let key = SetUpKey::of(&schedule.plan, self.server.shared());
         let shares_set_up = self.shared_set_up.is_some_and(|(known, work)| {
@@ -182,6 +189,16 @@ impl<'a> Runs<'a> {
         run.schedule.plan.is_optimised = self.settings.is_optimised;
         run.schedule.plan.is_built_together = self.settings.is_built_together;
         Some(run)
+    }
+
+    fn list_thread_locals(&mut self) {
+        let tested = &self.settings.tested_crates;
+        let variables = self.places.symbolizer.thread_locals().into_iter();
+        self.server.shared().thread_locals = variables
+            .filter(|(name, _)| Name::parse(name).is_shared_by_tasks(tested))
+            .map(|(_, bytes)| (bytes.start, bytes.end))
+            .collect();
+        self.knows_thread_locals = true;
     }
 }
 

@@ -115,12 +115,14 @@ impl<'a> Oracle<'a> {
     /// Returns `true` if the last execution has failed as the test does whenever its tasks move.
     pub(crate) fn has_only_moved(&mut self, run: &Run) -> bool {
         may_have_moved(run)
-            && (self.moved_failure.as_ref())
-                .is_some_and(|it| it.covers(&FineOutline::of_last_execution(&mut self.runs, run)))
+            && self.moved_failure.is_some()
+            && Some(FineOutline::of_last_execution(&mut self.runs, run)) == self.moved_failure
     }
 }
 
 /// Returns `true` if an execution may have failed only because its tasks ran on other threads.
 pub(crate) fn may_have_moved(run: &Run) -> bool {
-    run.outcome.seen.has(Seen::MADE_PARALLEL) && !run.has_cycle()
+    run.outcome.seen.has(Seen::MADE_PARALLEL)
+        && !run.has_cycle()
+        && !run.schedule.plan.shares_thread_locals
 }

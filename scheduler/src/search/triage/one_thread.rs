@@ -1,5 +1,6 @@
 //! The tests that fail as soon as their tasks leave their one thread, as one that reads a thread-local
-//! does. That failure is the scheduler's doing, but a race that comes before it is real.
+//! does. That failure is the scheduler's doing, but a race that comes before it is real. So is one that fails the test
+//! while its workers share its thread-locals, even in the same assertion.
 
 use crate::random::mix;
 use crate::search::base::notes::LimitReached;
@@ -14,7 +15,7 @@ use crate::search::oracles::{Oracle, may_have_moved};
 use crate::shared::{Granularity, Plan, Policy, Ranking, Seen, Strategy};
 
 /// The budget of the search with workers that such a test still gets.
-const EXECUTIONS: u64 = 300;
+const EXECUTIONS: u64 = 600;
 const WORK: u64 = 6_000_000;
 
 /// Returns the failure to report, which is then the last execution. There is none if `failed` only shows
@@ -85,16 +86,11 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
         }
         moved = oracle.run(&rotated.schedule)?;
     }
-    let mut outline = FineOutline::of_last_execution(&mut oracle.runs, &moved);
+    let outline = FineOutline::of_last_execution(&mut oracle.runs, &moved);
     let fails = has_failed(&moved) || (is_livelock && moved.ending == Ending::Steps);
     if !fails || moved.has_cycle() || Cause::find(oracle, &moved).may_be_race() {
         return None;
     }
-    // A message with a thread's id or a random number differs without a race.
-    plan.seed = mix(plan.seed, 1);
-    plan.rotates_workers = !plan.rotates_workers;
-    let again = oracle.run(&Schedule::of(plan))?;
-    outline.confirm_message(&FineOutline::of_last_execution(&mut oracle.runs, &again));
     oracle.moved_failure = Some(outline);
     Some(moved)
 }
@@ -105,6 +101,8 @@ fn other_failure(
     failed: &Run,
     moved: &Run,
 ) -> Result<Option<Run>, LimitReached> {
+    let shared_pass = pass_with_shared_thread_locals(oracle, moved);
+    let steps_max = well_past(moved).max(shared_pass.as_ref().map_or(0, well_past));
     let strategies = [Strategy::Pos, Strategy::Pct, Strategy::Random];
     let samples = (0..).zip(strategies.into_iter().cycle());
     let samples = samples.map(|(variant, strategy)| {
@@ -114,7 +112,8 @@ fn other_failure(
             granularity: Granularity::Operations,
             n_choices: moved.outcome.n_choices,
             max_delay_ns: 0,
-            steps_max: well_past(moved),
+            shares_thread_locals: shared_pass.is_some() && variant % 2 == 1,
+            steps_max,
             ..failed.schedule.plan
         })
     });
@@ -132,8 +131,8 @@ fn other_failure(
             return Ok(Some(run));
         }
         let outline = FineOutline::of_last_execution(&mut oracle.runs, &run);
-        let is_examined = examined.iter().any(|it: &FineOutline| it.is_at(&outline));
-        if has_failed(&run) && !oracle.has_only_moved(&run) && !is_examined {
+        let outline = (outline, run.schedule.plan.shares_thread_locals);
+        if has_failed(&run) && !oracle.has_only_moved(&run) && !examined.contains(&outline) {
             if Cause::find(oracle, &run).may_be_race() {
                 return Ok(Some(run));
             }
@@ -141,6 +140,19 @@ fn other_failure(
         }
     }
     Ok(None)
+}
+
+/// Returns an execution like `moved`, if that passes once the workers have the test's thread-locals. It does not if the test
+/// needs its thread's id, or a dependency's variable.
+fn pass_with_shared_thread_locals(oracle: &mut Oracle<'_>, moved: &Run) -> Option<Run> {
+    let plan = Plan {
+        strategy: Strategy::Ranked(Ranking::Serial),
+        shares_thread_locals: true,
+        work_max: WORK,
+        ..moved.schedule.plan
+    };
+    let run = oracle.run(&Schedule::of(plan))?;
+    (run.ending == Ending::Passed).then_some(run)
 }
 
 fn has_failed(run: &Run) -> bool {

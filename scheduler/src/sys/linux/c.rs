@@ -176,7 +176,7 @@ constants! { c_uint:
 }
 constants! { c_uint: MFD_CLOEXEC = 1, RLIMIT_CORE = 4 }
 structure! { Elf64_Phdr { p_type: u32, p_flags: u32, p_offset: u64, p_vaddr: u64, p_paddr: u64, p_filesz: u64, p_memsz: u64, ..u64 } }
-constants! { u32: PF_W = 2, PT_LOAD = 1, PT_PHDR = 6 }
+constants! { u32: PF_W = 2, PT_LOAD = 1, PT_PHDR = 6, PT_TLS = 7 }
 constants! { c_ulong: AT_PHDR = 3, AT_PHNUM = 5, AT_ENTRY = 9, AT_RANDOM = 25, SIOCOUTQNSD = 0x894b }
 constants! { usize: SIG_DFL = 0, SIG_IGN = 1 }
 pub(crate) const MAP_FAILED: *mut c_void = usize::MAX as *mut c_void;
@@ -237,6 +237,9 @@ functions! {
 unsafe extern "C" {
     pub(crate) fn ioctl(descriptor: c_int, request: c_ulong, ...) -> c_int;
     pub(crate) fn prctl(operation: c_int, ...) -> c_int;
+
+    // This one belongs to the dynamic loader. It takes a module's number and an offset.
+    pub(crate) fn __tls_get_addr(index: &[usize; 2]) -> *mut c_void;
 
     // These two belong to the unwinder that `std` links.
     pub(crate) fn _Unwind_Backtrace(

@@ -12,3 +12,4 @@ pub(super) mod process;
 pub(super) mod replay;
 pub(super) mod set_up_server;
 pub(super) mod tasks;
+pub(super) mod thread_locals;
