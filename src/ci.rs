@@ -6,6 +6,7 @@
 pub(crate) mod account;
 mod plan;
 pub(crate) mod recipes;
+mod test_log;
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -57,9 +58,12 @@ pub(crate) fn run(args: &CiArgs) -> anyhow::Result<Outcome> {
             Step::Skip(status, why) => (status, CiPart::of_line(&why)),
             Step::Run { words, formats } => {
                 print_stderr_lines(&format!("\n==> {}", command_line(&words)));
-                let (outcome, account) =
-                    run_part(&words, &formats, &folder.path().join(idx.to_string()))?;
-                let status = status_of(&plan, part, outcome);
+                let file = folder.path().join(idx.to_string());
+                let (outcome, account) = run_part(part, &words, &formats, &file)?;
+                let status = match account.has_failed_tests() {
+                    true => CiStatus::Failed,
+                    false => status_of(&plan, part, outcome),
+                };
                 if matches!(status, CiStatus::Failed | CiStatus::Incomplete) {
                     failures.push((outcome, words));
                 }
@@ -106,24 +110,30 @@ pub(crate) fn run(args: &CiArgs) -> anyhow::Result<Outcome> {
 
 /// Runs a command of this tool, whose output is the job's log, and reads its account from `file`.
 fn run_part(
+    part: Part,
     words: &[String],
     formats: &[String],
     file: &Path,
 ) -> anyhow::Result<(Outcome, CiPart)> {
     // The user's arguments come last, because they may contain `--`.
-    let status = Command::new(std::env::current_exe()?)
+    let mut command = Command::new(std::env::current_exe()?);
+    command
         .arg(&words[0])
         .args(formats)
         .args(&words[1..])
         .env(account::FILE_VARIABLE, file)
-        .stdin(Stdio::null())
-        .stdout(std::io::stderr())
-        .status()
-        .context("failed to start a part of the job")?;
+        .stdin(Stdio::null());
+    let ended = match part {
+        Part::Test => test_log::run(command),
+        _ => (command.stdout(std::io::stderr()).status()).map(|status| (status, Vec::new())),
+    };
+    let (status, failed_tests) = ended.context("failed to start a part of the job")?;
     let outcome = Outcome::of_code(status.code());
     let saved = std::fs::read_to_string(file).ok();
     Ok(match saved.as_deref().and_then(CiPart::parse) {
-        Some(account) => (outcome, account),
+        // A test that passes may print the log of another, and nextest may retry one.
+        Some(account) if outcome == Outcome::Clean => (outcome, account),
+        Some(account) => (outcome, account.with_failed_tests(&failed_tests)),
         // An argument such as `--no-run` or `--help` may have kept the command from its work.
         None if outcome == Outcome::Clean => (
             Outcome::Undecided,

@@ -67,7 +67,7 @@ pub mod internal {
     pub use crate::audit::sarif::pages_sarif;
     pub use crate::audit::summary::{page_comment, pages_github_summary};
     pub use crate::ci::job::{CiJob, CiResult, CiStatus};
-    pub use crate::ci::part::CiPart;
+    pub use crate::ci::part::{CiPart, FailedTest};
     pub use crate::ci::services::{ci_github, ci_junit, ci_sarif};
     pub use crate::ci::summary::{ci_html, ci_markdown, ci_text};
     pub use crate::explain::hang::{hang_json, hang_text};

@@ -393,3 +393,13 @@ fn the_action_fails_until_the_advised_commands_have_run() {
     bash(&scratch, &other_service).assert_exit(0, "0 failed");
     assert!(scratch.read("explore.xml").contains("failures=\"0\""));
 }
+
+#[test]
+fn the_job_names_a_test_that_fails_in_its_recorded_run() {
+    let scratch = Scratch::with_warm_target("job-failed-test");
+    scratch.package("#[test] fn adds() { assert_eq!(1 + 1, 3, \"<b>odd\") } #[test] fn idles() {}");
+    let run = scratch.run(&["ci", "--parts=test", "--format=markdown"]);
+    run.assert_exit(101, "FAILED in test\n\n- **FAILED**: `adds` fails (test)")
+        .assert_exit(101, "failed: <b>odd\n");
+    assert!(!run.out.contains("idles"), "{}", run.out);
+}

@@ -21,8 +21,12 @@ use crate::findings::review::{review_items, review_line};
 use crate::model::failure::{self, places_of_failure};
 use crate::story::sentences::bug_of;
 use crate::text::annotation::RepositoryPath;
+use crate::text::markdown::fenced;
 use crate::text::place::Files;
 use crate::text::plural::counted;
+
+/// The rule of the item of a [`FailedTest`].
+const FAILED_TEST: &str = "failed-test";
 
 /// The results of one command. They travel as JSON, between two processes of one release.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -32,6 +36,15 @@ pub struct CiPart {
     /// A list that follows the summary, as Markdown.
     pub(super) remarks: String,
     pub(super) items: Vec<Item>,
+}
+
+/// A test that has failed in a recorded run.
+#[derive(Clone, Debug)]
+pub struct FailedTest {
+    /// Its name in libtest's list.
+    pub name: String,
+    /// The last lines that it has printed.
+    pub output: Vec<String>,
 }
 
 /// A finding, a cause of failed tests, or an audit.
@@ -63,6 +76,17 @@ pub(super) enum ItemKind {
     Notice,
 }
 
+impl FailedTest {
+    /// Returns a test that has printed nothing.
+    #[must_use]
+    pub fn new(name: &str) -> FailedTest {
+        FailedTest {
+            name: name.to_owned(),
+            output: Vec::new(),
+        }
+    }
+}
+
 impl CiPart {
     /// Returns the part of a command that has only this to say.
     #[must_use]
@@ -77,6 +101,22 @@ impl CiPart {
             line: joined_lines(line),
             ..self
         }
+    }
+
+    /// Returns the part of a recorded run, with the tests that have failed in it.
+    #[must_use]
+    pub fn with_failed_tests(mut self, tests: &[FailedTest]) -> CiPart {
+        if !tests.is_empty() {
+            self.line = format!("{}; {}", counted(tests.len(), "failed test"), self.line);
+            self.items.extend(tests.iter().map(Item::of_failed_test));
+        }
+        self
+    }
+
+    /// Returns `true` if [`CiPart::with_failed_tests`] has added any.
+    #[must_use]
+    pub fn has_failed_tests(&self) -> bool {
+        self.items.iter().any(|item| item.rule == FAILED_TEST)
     }
 
     /// Returns the part of `check` or of a recorded run, whose findings fail from the level `fail_on`.
@@ -224,6 +264,19 @@ impl Item {
             place,
             text,
             markdown: String::new(),
+        }
+    }
+
+    fn of_failed_test(test: &FailedTest) -> Item {
+        let text = test.output.join("\n").trim_matches('\n').to_owned();
+        Item {
+            kind: ItemKind::Failed,
+            rule: FAILED_TEST.to_owned(),
+            id: test.name.clone(),
+            title: joined_lines(&format!("`{}` fails", test.name)),
+            place: None,
+            markdown: fenced("text", &text),
+            text,
         }
     }
 
