@@ -72,6 +72,7 @@ impl Execution {
         let outcome = &mut self.shared.outcome;
         if cycle > outcome.cycle {
             outcome.cycle = cycle;
+            self.in_cycle = Some(actor);
             outcome.cycle_step = outcome.n_steps + 1;
             self.n_timers_in_cycle = 0;
             crate::sys::interlock_deadlock();
@@ -90,7 +91,15 @@ impl Execution {
     pub(super) fn resume(&mut self, actor: Actor) {
         if !self.graph.waits_of(actor).is_empty() {
             self.graph.apply(actor, Event::Resume);
-            self.check_cycle_again();
+            // The end of a wait makes no new cycle. A look at all waits would be slow beside many tasks.
+            let cycle = self.shared.outcome.cycle;
+            if cycle != Certainty::None
+                && self
+                    .in_cycle
+                    .is_none_or(|it| self.cycle_through(it) < cycle)
+            {
+                self.check_cycle_again();
+            }
         }
     }
 
@@ -106,8 +115,8 @@ impl Execution {
             let cycles = self
                 .graph
                 .waits()
-                .map(|wait| self.cycle_through(wait.waiter));
-            self.shared.outcome.cycle = cycles.max().unwrap_or_default();
+                .map(|wait| (self.cycle_through(wait.waiter), Some(wait.waiter)));
+            (self.shared.outcome.cycle, self.in_cycle) = cycles.max().unwrap_or_default();
         }
     }
 

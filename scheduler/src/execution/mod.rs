@@ -101,6 +101,8 @@ pub(crate) struct Execution {
     permits: WaitGraph<Actor, usize, Site>,
     /// The number of timers that were waited for since the current cycle closed.
     n_timers_in_cycle: u32,
+    /// An actor of that cycle.
+    in_cycle: Option<Actor>,
     objects: objects::Objects,
     /// The step since which the test function waits for the tasks to settle.
     settles_since: Option<u64>,
@@ -191,6 +193,7 @@ impl Execution {
             graph: WaitGraph::default(),
             permits: WaitGraph::default(),
             n_timers_in_cycle: 0,
+            in_cycle: None,
             objects: objects::Objects::default(),
             n_timer_steps: 0,
             n_earlier_calls: 0,
