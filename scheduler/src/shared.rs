@@ -227,6 +227,8 @@ pub(crate) struct Plan {
     pub(crate) may_rest: bool,
     /// `true` if the execution ends once its state repeats (`execution/repetition.rs`).
     pub(crate) seeks_repetition: bool,
+    /// `true` if a long set-up is cut that uses nothing new (`execution/set_up.rs`). No token has such a plan.
+    pub(crate) doubts_set_up: bool,
     /// `true` if the test counts as waiting for as long as it stays in one call, and has no deadline of its own.
     pub(crate) watches_call: bool,
     /// `true` if the test may wait for days while timers fire.
@@ -332,6 +334,9 @@ pub(crate) enum Strategy {
     Pct,
     /// A new random priority for each operation (Yuan et al., CAV 2018).
     Pos,
+    /// Threads take turns after bursts of random length. The test's own has another mean length than the rest, so it may
+    /// queue work up, which the others then do in step.
+    Bursts,
     /// Priorities that change at a few random call sites, however rarely these run.
     Sites,
     /// Threads that hold a lock are held back before another, at some call sites, while timers fire. So
@@ -422,6 +427,18 @@ pub(crate) enum Granularity {
     Around,
     /// Like `Operations`, but also at each atomic access inside trusted libraries.
     Inside,
+    /// Like `Inside`, but also at each function call. Unoptimised code has one between most accesses to plain memory.
+    Calls,
+}
+
+impl Granularity {
+    pub(crate) const COUNT: usize = Granularity::Calls as usize + 1;
+
+    /// Returns `true` if an operation of a trusted library is one step.
+    #[inline(always)]
+    pub(crate) fn is_coarse(self) -> bool {
+        self < Granularity::Inside
+    }
 }
 
 /// The result of one execution.
@@ -444,6 +461,8 @@ pub(crate) struct Outcome {
     pub(crate) lock_digest: u64,
     /// `true` if a limit of the plan on steps, work or step count ended the execution.
     pub(crate) is_cut: bool,
+    /// `true` if [`Plan::doubts_set_up`] has ended it.
+    pub(crate) has_stale_set_up: bool,
     /// `true` if the execution was ended because no real run could go on as it would have.
     pub(crate) is_impossible: bool,
     /// The number of function calls, which shows that a long computation is still running.

@@ -40,6 +40,24 @@ fn a_thread_that_spins_for_ever_fails_the_test_with_its_line() {
 }
 
 #[test]
+fn a_test_without_threads_fails_if_it_spins_and_passes_if_it_is_only_long() {
+    let tests = "
+    #[test] fn locks_twice() {
+        let is_locked = AtomicBool::new(false);
+        for _ in 0..2 { while is_locked.swap(true, SeqCst) {} }
+    }
+    #[test] fn counts_on_the_heap() {
+        fn step(left: &mut [u32]) -> bool { left[0] -= 1; left[0] > 0 }
+        let (quit, mut left) = (AtomicBool::new(false), vec![15_000_000]);
+        while !quit.load(SeqCst) && step(&mut left) {}
+    }";
+    explore("alone", tests, &[])
+        .assert_exit(1, "test locks_twice ... FAILED")
+        .assert_exit(1, "is_locked is true")
+        .assert_exit(1, "test counts_on_the_heap ... ok (not concurrent)");
+}
+
+#[test]
 fn a_loop_whose_state_moves_is_only_long() {
     let tests = "
     fn beside(work: fn(&AtomicBool)) { thread::spawn(move || work(&AtomicBool::new(false))).join().unwrap() }
@@ -122,6 +140,58 @@ fn a_call_that_only_counts_the_beats_of_a_ticker_has_two_days_to_return() {
         .assert_exit(1, "test for_ever ... FAILED")
         .assert_exit(1, "48 hours of simulated time")
         .assert_exit(1, "test for_a_day ... ok");
+}
+
+#[test]
+fn a_program_hangs_if_for_days_only_a_dependency_ticks() {
+    let library = "use std::{sync::{Mutex, mpsc}, thread, time::Duration};
+    pub fn at_each_beat(job: impl Fn()) {
+        let (beats, inbox) = mpsc::channel();
+        thread::spawn(move || while beats.send(()).is_ok() { thread::sleep(Duration::from_secs(10)) });
+        let n_beats = Mutex::new(0_u64);
+        for () in inbox { *n_beats.lock().unwrap() += 1; job() }
+    }";
+    let scratch = Scratch::with_warm_target("endless-program");
+    // A package by path would count as the program's own code.
+    let manifest = scratch.package("").read("Cargo.toml") + "\n[dependencies]\nbeats = '1'";
+    let source = "source.crates-io.replace-with = 'vendor'\nsource.vendor.directory = 'vendor'";
+    scratch
+        .write("Cargo.toml", manifest)
+        .write(".cargo/config.toml", source)
+        .write("vendor/beats/.cargo-checksum.json", r#"{"files":{}}"#)
+        .write(
+            "vendor/beats/Cargo.toml",
+            "package = { name = 'beats', version = '1.0.0', edition = '2024' }",
+        )
+        .write("vendor/beats/src/lib.rs", library);
+    for (job, code, text) in [
+        ("()", 1, "only timers keep it running"),
+        ("println!()", 4, "not explored"),
+        ("_ = N.fetch_add(1, SeqCst)", 4, "not explored"),
+    ] {
+        let main = format!(
+            "static N: AtomicU64 = AtomicU64::new(0); fn main() {{ beats::at_each_beat(|| {job}) }}"
+        );
+        scratch.write("src/main.rs", format!("{HEAD}{main}"));
+        (scratch.run(&["run", "--explore", "--steps=400000"])).assert_exit(code, text);
+    }
+}
+
+#[test]
+fn a_test_that_cannot_end_is_also_searched_between_accesses_to_plain_memory() {
+    let tests = "
+    struct Total(std::cell::Cell<u64>);
+    unsafe impl Sync for Total {}
+    #[test] fn adds() {
+        let (total, is_busy) = (&Total(0.into()), &AtomicBool::new(true));
+        let add = move || { let total = total; while is_busy.load(SeqCst) {
+            let before = total.0.replace(total.0.get() + 1);
+            if total.0.get() != before + 1 { is_busy.store(false, SeqCst) }
+        } };
+        thread::scope(|scope| { scope.spawn(add); scope.spawn(add); });
+        panic!();
+    }";
+    explore("plain-memory", tests, &[SMALL]).assert_exit(1, "saved the failing schedules");
 }
 
 #[test]

@@ -72,6 +72,27 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
 }
 
 #[test]
+fn the_search_after_a_failed_loop_switches_between_accesses_to_plain_memory() {
+    let tests = r#"
+    struct Count(std::cell::Cell<u32>);
+    unsafe impl Sync for Count {}
+    fn add_twice() -> u32 {
+        let count = &Count(0.into());
+        let add = move || { let count = count; count.0.set(count.0.get() + 1) };
+        thread::scope(|scope| { scope.spawn(add); scope.spawn(add); });
+        count.0.get()
+    }
+    #[test] fn short() { assert_eq!(add_twice(), 2 + u32::from(is_plain()), "lost") }"#;
+    let package = package("plain-memory", tests);
+    explore(&package, &[]).assert_exit(1, "count.0.set(..)");
+    explore(&package, &["--replay", "short"]).assert_exit(1, "left: 1");
+
+    std::fs::remove_file(package.0.join("interlock-regressions.toml")).unwrap();
+    package.write("interlock.toml", "stress-loop = false");
+    explore(&package, &[]).assert_exit(0, "1 passed");
+}
+
+#[test]
 fn a_test_with_a_fixed_port_gets_its_loop_after_the_others() {
     let free = std::net::TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
     let tests = format!(
@@ -217,6 +238,22 @@ fn a_panic_of_any_thread_fails_a_program() {
         r#"fn main() { beside(|| _ = thread::spawn(|| assert!(!is_plain(), "stray")).join()) }"#;
     package.write("src/main.rs", format!("{HEAD}{main}"));
     package.run(&["run", "--explore"]).assert_exit(1, "stray");
+}
+
+#[test]
+fn a_panic_that_a_fast_clock_excuses_still_fails_the_loop_of_a_program() {
+    let package = package("hurried", "");
+    let main = r#"use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+    static N_ROUNDS: AtomicU64 = AtomicU64::new(0);
+    fn main() {
+        let sleeper = thread::spawn(|| { thread::sleep(Duration::from_millis(300)); panic!("woke up") });
+        while !sleeper.is_finished() { N_ROUNDS.fetch_add(1, SeqCst); }
+    }"#;
+    package.write("src/main.rs", format!("{HEAD}{main}"));
+    let explore = || package.run(&["run", "--explore", "--steps=600000"]);
+    explore().assert_exit(4, "it fails without the scheduler");
+    package.write("interlock.toml", "stress-loop = false");
+    explore().assert_exit(4, "failed while its clock was sped up");
 }
 
 #[test]

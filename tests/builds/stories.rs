@@ -387,7 +387,7 @@ fn a_test_that_needs_its_thread_is_explored_on_it() {
 fn a_thread_local_hides_no_race_that_comes_before_it() {
     let name = "tasks::parallel_race_before_a_thread_local";
     let race = "read `0` from `N_SERVED` before";
-    check(name, &[race, "gets well past this point"]);
+    check(name, &[race, "In the other order"]);
     explore(&["--replay", name]).assert_exit(1, race);
 }
 

@@ -37,6 +37,10 @@ pub(crate) struct ExploreRequest {
     pub(crate) max_delay_ns: Option<u64>,
     /// `true` if longer delays are tried too, for a note.
     pub(crate) probes_delays: bool,
+    /// `true` if a plain run has a failure that an earlier search has missed.
+    pub(crate) follows_plain_failure: bool,
+    /// `true` if a plain run has ended, although the set-up seems to spin.
+    pub(crate) trusts_set_up: bool,
     /// `true` if a test without any choice is set aside, and is no pass.
     pub(crate) needs_choice: bool,
     /// The tokens of the schedules to try first.
@@ -70,6 +74,8 @@ impl Display for ExploreRequest {
         write_field(f, "preemptions", self.preemptions)?;
         write_field(f, "max_delay_ns", self.max_delay_ns)?;
         write_field(f, "probes_delays", [self.probes_delays])?;
+        write_field(f, "follows_plain_failure", [self.follows_plain_failure])?;
+        write_field(f, "trusts_set_up", [self.trusts_set_up])?;
         write_field(f, "needs_choice", [self.needs_choice])?;
         // Tokens come from the user's files. A sound one has nothing to escape.
         let tokens = self.first.iter().map(|token| token.trim().escape_default());
@@ -115,6 +121,8 @@ impl ExploreRequest {
             "preemptions" => self.preemptions = Some(value.parse().ok()?),
             "max_delay_ns" => self.max_delay_ns = Some(value.parse().ok()?),
             "probes_delays" => self.probes_delays = value.parse().ok()?,
+            "follows_plain_failure" => self.follows_plain_failure = value.parse().ok()?,
+            "trusts_set_up" => self.trusts_set_up = value.parse().ok()?,
             "needs_choice" => self.needs_choice = value.parse().ok()?,
             "first" => self.first.push(value.to_owned()),
             "faults" => self.faults.push(value.to_owned()),
@@ -158,6 +166,8 @@ mod tests {
             preemptions: Some(4),
             max_delay_ns: Some(5),
             probes_delays: true,
+            follows_plain_failure: true,
+            trusts_set_up: true,
             needs_choice: true,
             first: vec!["is1:ok:1:r0.1.2~p1".to_owned(), String::new()],
             faults: vec!["io".to_owned()],

@@ -168,7 +168,9 @@ pub fn explore(
         };
         let job = search.job_for(test);
         if stress_loop::seems_endless(&result) {
-            stress_loop::check_endless(test, &mut result, options);
+            stress_loop::check_endless(&job, &mut result, options, |run| {
+                search.result_of(run, options)
+            });
         }
         if stress_loop::is_overdue(&result) {
             stress_loop::check_overdue(&job, &mut result, options);

@@ -152,15 +152,29 @@ pub(super) fn seems_endless(result: &TestResult) -> bool {
 }
 
 /// Withdraws the failure of a test that seems endless, if it ends on real threads. The scheduler does not see the heap, where
-/// a loop may keep its progress.
-pub(super) fn check_endless(test: &FoundModel, result: &mut TestResult, options: &RunOptions) {
+/// a loop may keep its progress. A set-up may be of any length, so a test that was stopped in that is searched again.
+pub(super) fn check_endless(
+    job: &Job<'_>,
+    result: &mut TestResult,
+    options: &RunOptions,
+    judge: impl Fn(ModelRun) -> TestResult,
+) {
+    let test = job.model;
     let once = Loop {
         n_runs: 1,
         time: SPINNING_TIME,
         ..Loop::after(&result.run)
     };
     let done = repeat(test, once, options, &mut result.cpu_ms);
-    if done.has_ended && done.failure.is_none() {
+    let spins_in_set_up = (result.run.exploration.result).is_some_and(|it| it.spins_in_set_up);
+    if done.has_ended && spins_in_set_up {
+        let mut job = job.clone();
+        job.search.trusts_set_up = true;
+        let run = run_confirmed(0, &job, options, &|_| ());
+        let cpu_ms = result.cpu_ms;
+        *result = judge(run);
+        result.cpu_ms += cpu_ms;
+    } else if done.has_ended && done.failure.is_none() {
         result.outcome = TestOutcome::NotExplored(Unexplored::FailsOnlyWhenScheduled);
         let noun = test.subject().noun();
         let text = format!(
@@ -287,7 +301,7 @@ pub(super) fn settle(
             result.run.notes.clear();
             format!(
                 "the {noun} failed in run {} without the scheduler, and alone in run {n_runs}{build}. There is no replay, because the \
-                 search has not found it: the race may be very rare, in plain memory, or inside a library that only --also explores",
+                 search has not found it: the race may be very rare, or in plain memory",
                 seen.n_runs
             )
         }
@@ -331,9 +345,10 @@ fn past_accepted<'a>(job: &Job<'a>, accepted: Option<&Failure>) -> Job<'a> {
     job
 }
 
-/// Searches a test with other seeds and a larger budget.
+/// Searches a test where only real threads have switched so far, and then with other seeds and a larger budget.
 fn search_again(job: &Job<'_>, options: &RunOptions) -> TestResult {
     let mut job = without_extras(job);
+    job.search.follows_plain_failure = true;
     job.search.seed = !job.search.seed;
     job.search.steps = Some(
         job.search

@@ -8,7 +8,6 @@
 use super::Execution;
 use super::frame::Frame;
 use crate::class::Class;
-use crate::shared::Granularity;
 use crate::sys::{self, FastPath, ShadowStack};
 
 /// The state of the test's code.
@@ -30,7 +29,7 @@ impl Frame {
 impl Execution {
     /// Keeps the patched code, unless this execution must see every call.
     pub(super) fn choose_code(&mut self) {
-        if self.is_traced || self.seeks_repetition() {
+        if self.is_traced || self.seeks_repetition() || self.switches_at_calls() {
             sys::restore_code(&self.symbols);
         } else if sys::is_code_patched() {
             self.code = Code::Patched;
@@ -92,7 +91,7 @@ impl Execution {
         let Some(top) = frames.last() else {
             return;
         };
-        let is_coarse = self.shared.plan.granularity != Granularity::Inside;
+        let is_coarse = self.shared.plan.granularity.is_coarse();
         if top.is_muted || (is_coarse && !top.is_implied() && top.includes_general_code()) {
             return;
         }
@@ -121,7 +120,7 @@ impl Execution {
             FastPath::Muted
         } else if frame.is_user {
             FastPath::DefersUser
-        } else if self.shared.plan.granularity == Granularity::Inside {
+        } else if !self.shared.plan.granularity.is_coarse() {
             FastPath::DefersLibrary
         } else {
             FastPath::SkipsLibrary

@@ -4,6 +4,7 @@
 use super::cancel::Await;
 use super::deferred::Code;
 use super::frame::Frame;
+use super::locks::LockContext;
 use super::objects::OUTSIDE;
 use super::threads::{Pause, Wait, step, yield_now};
 use super::{Execution, block, switch, with};
@@ -213,7 +214,7 @@ impl Execution {
             return;
         }
         let frame = self.top(me);
-        let is_coarse = self.shared.plan.granularity != Granularity::Inside;
+        let is_coarse = self.shared.plan.granularity.is_coarse();
         self.frame_cache = FrameCache {
             thread: me,
             stack: frame.stack,
@@ -266,11 +267,38 @@ impl Execution {
             self.reach_await(me, Some(caller), Await::Waits);
         }
         let class = self.symbols.class(address);
-        let is_coarse = self.shared.plan.granularity != Granularity::Inside;
+        let is_coarse = self.shared.plan.granularity.is_coarse();
         match self.threads[me].frames.last() {
             Some(parent) if parent.is_muted && class.can_be_muted() => Then::GoOn,
             Some(parent) if is_coarse && parent.includes(class) => Then::GoOn,
-            _ => self.push_frame(me, caller, address, stack),
+            _ => match self.push_frame(me, caller, address, stack) {
+                Then::GoOn if self.switches_at_calls() => self.at_call(me),
+                then => then,
+            },
+        }
+    }
+
+    #[inline(always)]
+    pub(super) fn switches_at_calls(&self) -> bool {
+        self.shared.plan.granularity == Granularity::Calls
+    }
+
+    /// Switches at a call on behalf of the code under test, beside which another thread could run. A lock's method is
+    /// left alone, since the wait-for graph learns of its effect only at its end.
+    fn at_call(&self, me: usize) -> Then {
+        let frame = self.top(me);
+        let may_switch = frame.touches
+            && !frame.is_logging
+            && frame.context == LockContext::None
+            && self.threads[me].operation.names_task.is_none()
+            && self.roster.runnable().len() > 1;
+        let caller = self.threads[me].frames.iter().nth_back(1);
+        // A report must show the call, such as `Cell::set`, in which the code under test uses plain memory.
+        let is_shown = frame.is_user && !frame.is_owned && caller.is_some_and(|it| it.is_owned);
+        match (may_switch, is_shown) {
+            (false, _) => Then::GoOn,
+            (true, false) => Then::Switch,
+            (true, true) => Then::Step,
         }
     }
 
@@ -550,7 +578,7 @@ impl Execution {
             Then::Step
         } else if operation.n_accesses.is_multiple_of(ACCESSES_MAX) && frame.has_user {
             Then::Yield
-        } else if self.shared.plan.granularity == Granularity::Inside
+        } else if !self.shared.plan.granularity.is_coarse()
             && frame.has_user
             && operation.names_task.is_none()
         {

@@ -27,6 +27,9 @@ const NESTED_TIMERS: [u32; 3] = [8, 8, 64];
 const LURKING_TIMERS: u32 = 512;
 /// The number of changes to the order of a run queue after which `Stalls` makes them half as often.
 const DENSE_REORDERINGS: usize = 32;
+/// The mean lengths of a burst, and the factors by which those of the test's thread are longer.
+const BURSTS: [usize; 5] = [4, 8, 16, 64, 256];
+const TEST_BURST_FACTORS: [usize; 3] = [1, 32, 256];
 
 /// The random state of one execution.
 pub(super) struct Sampler {
@@ -70,6 +73,7 @@ impl Sampler {
             // PCT needs d - 1 changes of priority for a bug of depth d. The length of the execution
             // is only an estimate, so they are drawn at a rate, and not at fixed steps.
             Strategy::Pct => (n_choices / random.among(&[1, 2, 3, 5])).max(2),
+            Strategy::Bursts => random.among(&BURSTS),
             _ => random.among(&[4, 8, 16, 32, 64]),
         };
         Sampler {
@@ -158,13 +162,17 @@ impl Sampler {
     }
 
     /// Notes that a thread is about to take a step at a call site.
-    pub(super) fn reaches(&mut self, thread: usize, site: u64) {
+    pub(super) fn reaches(&mut self, thread: usize, site: u64, test_thread: usize) {
         let is_demoted = match self.strategy {
+            Strategy::Bursts if thread == test_thread => {
+                let factor = TEST_BURST_FACTORS[self.salt as usize % TEST_BURST_FACTORS.len()];
+                self.random.one_in(factor * self.period)
+            }
             Strategy::Pos => {
                 self.priorities[thread] = self.new_priority();
                 false
             }
-            Strategy::Pct => self.random.one_in(self.period),
+            Strategy::Pct | Strategy::Bursts => self.random.one_in(self.period),
             Strategy::Sites => {
                 mix(self.salt, site).is_multiple_of(self.period as u64) && !self.random.one_in(4)
             }

@@ -8,11 +8,16 @@ use super::Execution;
 use super::frames::FrameCache;
 use super::policy::RunStack;
 use crate::class::Role;
-use crate::shared::{Granularity, Plan, Policy, Recording, Seen, Strategy};
+use crate::shared::{Granularity, Plan, Policy, Recording, Seen, Stop, Strategy};
 use crate::sys;
 
 /// The work from which a set-up is more expensive than a fork of its memory.
 const FORK_WORK: u64 = 20_000;
+
+/// The work by which a set-up must have met its last new object and made its last I/O call to be *stale*, and that at which
+/// it then counts as such.
+const EARLY_WORK: u64 = 125_000;
+const STALE_WORK: u64 = 2_000_000;
 
 impl Plan {
     /// Returns the plan that holds before the fork point.
@@ -50,6 +55,23 @@ impl Execution {
                 self.shared.outcome.end_set_up();
             }
             self.saw(Seen::CONCURRENCY);
+        }
+    }
+
+    /// Cuts a set-up that may spin for ever, as a thread does that takes a spin lock twice.
+    #[cold]
+    pub(super) fn cut_stale_set_up(&mut self) {
+        let outcome = &mut self.shared.outcome;
+        // An execution that is cut never cleans up in another program.
+        if !self.shared.plan.doubts_set_up || outcome.seen.has(Seen::PROCESS) {
+            return;
+        }
+        let n_uses = self.objects.len() as u64 + outcome.usage.n_io_calls;
+        if outcome.total_work() < EARLY_WORK {
+            self.n_early_uses = Some(n_uses);
+        } else if outcome.total_work() > STALE_WORK && self.n_early_uses == Some(n_uses) {
+            (outcome.has_stale_set_up, outcome.is_cut) = (true, true);
+            self.stop(Stop::Steps);
         }
     }
 
@@ -93,6 +115,9 @@ impl Execution {
             }
         }
 
+        if self.switches_at_calls() {
+            self.restore_hooks();
+        }
         if plan.seed != set_up_seed {
             self.entropy.reseed(plan.seed);
         }

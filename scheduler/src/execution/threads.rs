@@ -370,7 +370,7 @@ impl Execution {
             // The first step of a thread ends no gap, and the policy has placed it already.
             self.consider_stall(me);
         } else {
-            self.sampler.reaches(me, site);
+            (self.sampler).reaches(me, site, self.shared.outcome.test_thread);
         }
         self.measure_computation(me);
         self.threads[me].last_site = site;
@@ -378,7 +378,10 @@ impl Execution {
         if n_steps.is_multiple_of(SAMPLE_STEPS) {
             match self.shared.outcome.set_up {
                 Some(_) => self.sample_loop(me),
-                None => self.limit_set_up_of_program(),
+                None => {
+                    self.cut_stale_set_up();
+                    self.limit_set_up_of_program();
+                }
             }
         }
         if !self.roster.runnable().is_empty() {

@@ -4,6 +4,7 @@ use super::Execution;
 use super::threads::{State, Wait};
 use crate::faults::FaultKind;
 use crate::shared::{Certainty, Choice, EventKind, Seen, Stop};
+use crate::subject::Subject;
 use crate::sys;
 
 /// The virtual time for which the test's thread may wait while timers keep firing, and the number
@@ -92,10 +93,13 @@ impl Execution {
     /// Notes that a thread runs the code under test. Only the test's own function counts, and not a
     /// task that shares its thread.
     pub(super) fn note_progress(&mut self, me: usize) {
-        if self.is_test_thread(me)
-            && self.top(me).task == 0
-            && (!self.shared.plan.watches_call || self.runs_only_test_code(me))
-        {
+        let is_test = self.is_test_thread(me) && self.top(me).task == 0;
+        let is_progress = match (self.shared.plan.watches_call, self.shared.subject) {
+            (false, _) => is_test,
+            (true, Subject::Program) => self.program_goes_on(me),
+            (true, _) => is_test && self.runs_only_test_code(me),
+        };
+        if is_progress {
             self.reset_watchdog();
         }
     }
@@ -190,6 +194,7 @@ impl Execution {
         if self.settles_since.take().is_none() {
             return false;
         }
+        self.shared.outcome.usage.n_idle_waits += 1;
         for waiter in self.waiters(|wait| matches!(wait, Wait::Others)) {
             self.wake(waiter);
         }

@@ -46,6 +46,8 @@ pub(crate) enum Note {
     NotShrunk(LimitReached),
     NotAllFailures,
     OpenPanic(String),
+    /// The message of a failure that only a fast clock may have caused.
+    HurriedFailure(String),
     LongLoop(Listing),
     /// The lines of a loop in which no change is seen.
     IdleLoop(Listing),
@@ -170,6 +172,7 @@ impl Note {
             Note::OneOrder => ("one-order", "no two threads, tasks or joined futures could ever go on at the same time, so every execution had the same order".into()),
             Note::UnsweptSites => ("unswept-sites", "the search ended before a thread had been held up at each call; --executions N gives it more".into()),
             Note::OpenPanic(message) => ("open-panic", format!("a thread panicked, and the {noun} ran on for longer than --steps allows: {message}")),
+            Note::HurriedFailure(message) => ("hurried-failure", format!("the {noun} failed while its clock was sped up, and is too long to be checked at the normal pace: {message}")),
             Note::FewSetUps(n) => ("few-set-ups", format!("the set-up is long, so its random numbers and hash keys were drawn only {}; --seed gives others", if *n == 1 { "once".to_owned() } else { format!("{n} times") })),
             Note::LongLoop(lines) => ("long-loop", format!("to let the {noun} end, shorten the loop around {}", lines.text())),
             Note::IdleLoop(lines) => ("idle-loop", format!("no change is seen in the loop around {}, but the variables of tasks, the clock or the world outside may still end it", lines.text())),

@@ -25,11 +25,12 @@ use crate::shared::{
 };
 
 const VERSION: &str = "is1";
-const GRANULARITIES: [(Granularity, char); 4] = [
+const GRANULARITIES: [(Granularity, char); Granularity::COUNT] = [
     (Granularity::Reduced, 'r'),
     (Granularity::Operations, 'o'),
     (Granularity::Around, 'a'),
     (Granularity::Inside, 'i'),
+    (Granularity::Calls, 'c'),
 ];
 const POLICIES: [(Policy, char); 4] = [
     (Policy::Newest, 'l'),

@@ -104,6 +104,7 @@ impl Run {
             day,
             faults,
             strategy: Strategy::Given,
+            doubts_set_up: false,
             first_free: None,
             held_back: None,
             hang_after_ns: None,

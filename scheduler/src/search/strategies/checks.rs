@@ -7,6 +7,7 @@ use crate::search::base::token::Schedule;
 use crate::search::executor::budget::{N_COMPLETE_MIN, Spent};
 use crate::search::executor::judge::{Judgement, LIVELOCK_FACTOR, Record, judge};
 use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::symptom::Symptom;
 use crate::search::triage::{one_thread, simplify};
 use crate::shared::{Plan, Rest, Seen, Strategy};
 
@@ -72,6 +73,8 @@ impl Search<'_> {
         if !is_suspect || self.is_late(&run) {
             return Ok(run);
         }
+        let output = self.oracle.runs.server.output();
+        let message = Symptom::of(run.ending, &output, &self.settings.test).first_cause();
         let mut steady = run.schedule.clone();
         steady.plan.has_steady_clock = true;
         steady.plan.is_unlimited = true;
@@ -95,7 +98,10 @@ impl Search<'_> {
                 ..steady
             },
             Ending::Failed(_) if was_working => steady,
-            Ending::Steps if is_out_of_work => steady,
+            Ending::Steps if is_out_of_work => {
+                self.coverage.hurried_failure.get_or_insert(message);
+                steady
+            }
             _ => run,
         })
     }
@@ -139,7 +145,9 @@ impl Search<'_> {
             plan.is_parallel && (plan.may_pause_clock || !run.outcome.starts_paused);
         coverage.has_local_tasks |= offers_workers && run.outcome.seen.has(Seen::LOCAL_TASKS);
         coverage.has_parallel_children |= run.outcome.has_parallel_children;
-        coverage.has_panicked |= run.outcome.n_panics > 0 || run.outcome.has_refused_ring;
+        // A panic that has ended its execution is not borne, even if a delay or fast time excuses that failure.
+        let has_survived = run.outcome.n_panics > 0 && !matches!(run.ending, Ending::Failed(_));
+        coverage.has_panicked |= has_survived || run.outcome.has_refused_ring;
         coverage.has_datagram_socket |= run.outcome.has_datagram_socket;
         coverage.has_refused_ring |= run.outcome.has_refused_ring;
         coverage.has_rested |= run.outcome.rest != Rest::None;

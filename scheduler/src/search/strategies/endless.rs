@@ -10,16 +10,26 @@ use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::execution::{PATIENT_WAIT_MAX_NS, WAIT_MAX_NS};
 use crate::search::base::token::Schedule;
+use crate::search::executor::budget::WORK_MAX;
 use crate::search::executor::run::{Ending, Run};
-use crate::shared::{Plan, Repetition, Rest};
+use crate::shared::{Plan, Repetition, Rest, Seen};
 use crate::subject::Subject;
 
-/// The part of the budget for an execution that looks for a repetition. It sees every call, and so is slow.
+/// The parts of the budget for the step count and the work of an execution that looks for a repetition. It sees every call, and so is slow.
 const REPETITION_DIVISOR: u64 = 32;
+const REPETITION_WORK_DIVISOR: u64 = 4;
 /// The part for each execution that tries to reach the end.
 const END_DIVISOR: u64 = 3;
 /// The work of an execution whose clock leaps, as a multiple of that before the leap.
 const LEAP_FACTOR: u64 = 3;
+
+/// The result of the search of a long test's end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum End {
+    NotSought,
+    Reached,
+    Missed,
+}
 
 impl Search<'_> {
     /// Runs a plan again that has `failed` by waiting for long while timers fired, and returns the execution if more time
@@ -65,21 +75,28 @@ impl Search<'_> {
         if first.ending != Ending::Steps || first.outcome.rest != Rest::None {
             return Ok(false);
         }
+        self.seek_repetition(first, 0)
+    }
+
+    /// Does the same for an execution that was cut, within `steps_max` unless that is 0.
+    pub(super) fn seek_repetition(&mut self, first: &Run, steps_max: u64) -> Result<bool, Halt> {
         let schedule = Schedule::of(Plan {
             seeks_repetition: true,
+            steps_max,
+            work_max: self.budget.steps.max(WORK_MAX) / REPETITION_WORK_DIVISOR,
             counted_steps_max: self.budget.steps.div_ceil(REPETITION_DIVISOR),
             ..first.schedule.plan
         });
         let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
         // A program may tick for ever on purpose.
-        let is_program = self.settings.subject == Subject::Program;
+        let may_tick = self.settings.subject == Subject::Program && run.outcome.now_ns > 0;
         match run.ending {
-            Ending::Ticks if is_program => Ok(false),
+            Ending::Ticks if may_tick => Ok(false),
             Ending::Spins | Ending::Ticks => {
                 self.oracle.simulated_ns = first.outcome.now_ns;
                 Err(Halt::Failed(Box::new(run)))
             }
-            _ => Ok(run.outcome.repetition == Repetition::Possible && !is_program),
+            _ => Ok(run.outcome.repetition == Repetition::Possible && !may_tick),
         }
     }
 
@@ -87,11 +104,16 @@ impl Search<'_> {
     /// count of a spinner does, so only running for all that time tells it from a lease.
     pub(super) fn watch_call(&mut self, first: &Run) -> Result<(), Halt> {
         let is_timed = first.outcome.now_ns > WAIT_MAX_NS;
-        if first.ending != Ending::Steps || !is_timed || self.settings.subject == Subject::Program {
+        // A program at rest, or with a socket or child, may wait for ever on purpose.
+        let may_serve = self.settings.subject == Subject::Program
+            && (first.outcome.rest != Rest::None
+                || first.outcome.seen.has_any(&[Seen::SOCKET, Seen::PROCESS]));
+        if first.ending != Ending::Steps || !is_timed || may_serve {
             return Ok(());
         }
         let plan = Plan {
             watches_call: true,
+            may_rest: false,
             limit_shift: NO_LIMIT_SHIFT,
             counted_steps_max: first.outcome.counted_steps(),
             ..first.schedule.plan
@@ -118,13 +140,14 @@ impl Search<'_> {
     }
 
     /// Runs the extreme orders for longer than the first execution, as long as they reach the test's end.
-    pub(super) fn search_end(&mut self, first: &Run) -> Result<(), Halt> {
+    pub(super) fn search_end(&mut self, first: &Run) -> Result<End, Halt> {
         if first.ending != Ending::Steps || first.outcome.rest != Rest::None {
-            return Ok(());
+            return Ok(End::NotSought);
         }
         let counted_steps_max = self.budget.steps.div_ceil(END_DIVISOR);
         self.work_max = self.budget.steps;
         let (totals, work) = (self.totals, self.oracle.runs.work);
+        let mut end = End::Missed;
         for idx in 0..N_EXTREME {
             let plan = Plan {
                 counted_steps_max,
@@ -133,9 +156,10 @@ impl Search<'_> {
             if self.run_and_check(&Schedule::of(plan))?.ending != Ending::Passed {
                 break;
             }
+            end = End::Reached;
         }
-        // The verdict stays that of a test which does not fit, and its partial runs keep their budget.
+        // The verdict stays that of a test which does not fit, and its partial runs have their own budget.
         (self.totals.n_complete, self.oracle.runs.work) = (totals.n_complete, work);
-        Ok(())
+        Ok(end)
     }
 }

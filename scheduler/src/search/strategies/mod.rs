@@ -30,6 +30,7 @@ use crate::search::executor::symptom;
 use crate::search::oracles::Oracle;
 use crate::search::oracles::faults::Account;
 use crate::settings::Settings;
+use crate::shared::Granularity;
 
 /// The reason why a search ends early.
 enum Halt {
@@ -73,7 +74,7 @@ struct Search<'a> {
     /// `true` if tokio's tasks may be run in parallel.
     is_parallel: bool,
     /// For each granularity, the number of choices in its latest execution.
-    n_choices: [u64; 4],
+    n_choices: [u64; Granularity::COUNT],
     /// The number of steps of the longest execution that ended.
     longest: Option<u64>,
     budget: Budget,
@@ -114,7 +115,7 @@ pub(super) fn search(oracle: Oracle<'_>) {
             ..Coverage::default()
         },
         is_parallel: !settings.keeps_runtime,
-        n_choices: [0; 4],
+        n_choices: [0; Granularity::COUNT],
         longest: None,
         budget: Budget::new(&settings.search),
         stage: None,

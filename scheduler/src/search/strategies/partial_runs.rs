@@ -6,6 +6,7 @@
 //! length an equal part of the budget. They can show a failure, but no pass. A test that ends, but only a few times within the
 //! budget, gets some first.
 
+use super::endless::End;
 use super::stages::NO_LIMIT_SHIFT;
 use super::verdict::TruncationReason;
 use super::{Halt, Search};
@@ -39,44 +40,70 @@ const EXPENSIVE_WORK: u64 = 20_000;
 /// The work for those beginnings: that of so many whole executions, and at most this part of the budget.
 const BEGINNINGS_FACTOR: u64 = 6;
 const BEGINNINGS_DIVISOR: u64 = 12;
-/// The work of the shortest beginning, and the number of times that it is doubled.
-const BEGINNING_WORK: u64 = 2_000;
-const BEGINNING_SHIFT_MAX: u32 = 5;
+/// The part of the budget for the runs that switch at every call, after a plain run has failed.
+const AIMED_CALLS_DIVISOR: u64 = 4;
 
 impl Search<'_> {
     /// Gives the beginning of an expensive test the samples that a short test would get. The rest of the search is as it
     /// would be without them.
     pub(super) fn search_beginnings(&mut self, first: &Run) -> Result<(), Halt> {
         let work = first.outcome.work();
+        if work >= EXPENSIVE_WORK {
+            let work = (BEGINNINGS_FACTOR * work).min(self.budget.steps / BEGINNINGS_DIVISOR);
+            self.budget.beginnings = self.search_aside(first, work, Search::draw_beginning)?;
+        }
+        Ok(())
+    }
+
+    /// Searches where otherwise only real threads switch: between two accesses to plain memory, and within a library's
+    /// operation. That takes many steps, so only a test gets it that cannot pass, or that a plain run has failed.
+    pub(super) fn search_calls(&mut self, first: &Run) -> Result<(), Halt> {
+        let divisor = match self.settings.search.follows_plain_failure {
+            true => AIMED_CALLS_DIVISOR,
+            // A C library may call back under a lock that the scheduler cannot see.
+            false if self.settings.has_native_code => return Ok(()),
+            false => BEGINNINGS_DIVISOR,
+        };
+        // Their length says nothing about a livelock.
+        let longest = self.longest;
+        self.search_aside(first, self.budget.steps / divisor, Search::draw_calls)?;
+        self.longest = longest;
+        Ok(())
+    }
+
+    /// Spends some work on partial runs that leave no trace in the search. `draw` gets the number of each, and sets its length.
+    fn search_aside(
+        &mut self,
+        first: &Run,
+        work: u64,
+        draw: fn(&mut Self, &Run, u64) -> Plan,
+    ) -> Result<Beginnings, Halt> {
         // A number of executions means whole ones, of which an endless test has none.
         let is_counted = self.budget.n_executions.is_some()
             && (first.ending == Ending::Passed || self.settings.subject == Subject::Program);
         // An execution that is cut never cleans up in another program.
-        if work < EXPENSIVE_WORK
-            || is_counted
+        if is_counted
             || self.settings.search.preemptions.is_some()
             || first.outcome.rest != Rest::None
             || first.outcome.seen.has(Seen::PROCESS)
             || first.outcome.has_salted_numbers
         {
-            return Ok(());
+            return Ok(Beginnings::default());
         }
         let (spent, totals, work_max) = (self.spent(), self.totals, self.work_max);
         let random = std::mem::replace(&mut self.random, Random(first.schedule.plan.seed));
-        let until =
-            spent.work + (BEGINNINGS_FACTOR * work).min(self.budget.steps / BEGINNINGS_DIVISOR);
         let mut n = 0_u64;
-        while self.oracle.runs.work < until {
+        while self.oracle.runs.work < spent.work + work {
             n += 1;
-            self.work_max = BEGINNING_WORK << n.trailing_zeros().min(BEGINNING_SHIFT_MAX);
-            let plan = self.draw_beginning(first, n);
+            let plan = draw(self, first, n);
+            self.work_max = plan.work_max;
             let run = self.run_and_check(&Schedule::of(plan))?;
             if run.outcome.n_panics > first.outcome.n_panics {
                 self.follow_panic(&run)?;
             }
         }
 
-        self.budget.beginnings = Beginnings {
+        let done = Beginnings {
             n_runs: n,
             work: self.oracle.runs.work - spent.work,
         };
@@ -84,7 +111,7 @@ impl Search<'_> {
         self.oracle.runs.server.shared().forget_executions();
         (self.oracle.runs.work, self.oracle.runs.counted_steps) = (spent.work, spent.counted_steps);
         (self.totals, self.work_max, self.random, self.novel) = (totals, work_max, random, spent);
-        Ok(())
+        Ok(done)
     }
 
     /// Spends the budget on partial runs, and returns the reason why that is no pass.
@@ -115,7 +142,7 @@ impl Search<'_> {
             .saturating_mul(work_per_step);
         // The attempt to reach the end was a partial run too.
         let (work, steps) = (self.oracle.runs.work, self.budget.steps);
-        let until = match is_stuck {
+        let mut until = match is_stuck {
             true => work.saturating_add(steps / STUCK_DIVISOR),
             false => work.saturating_add(steps / 2).max(steps),
         };
@@ -123,7 +150,13 @@ impl Search<'_> {
         self.follow_panic(first)?;
         // A single thread that polls for ever has only one order.
         if is_concurrent && self.totals.wants_more {
-            self.search_end(first)?;
+            // An attempt in vain was the longest of the partial runs, and takes half of their budget.
+            if self.search_end(first)? == End::Missed {
+                until = work.midpoint(until);
+            }
+            if !self.settings.search.follows_plain_failure {
+                self.search_calls(first)?;
+            }
         }
         while is_concurrent && self.wants_partial_run(n, until, rest) {
             n += 1;

@@ -4,6 +4,7 @@
 //! fails only when the writer does nothing for the whole test. So the first plans are extremes of that sort, and
 //! the later ones draw a strategy, a granularity and a delay at random.
 
+use super::stages::NO_LIMIT_SHIFT;
 use super::{Search, sweep};
 use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES, REAL_STEP_NS, SLICE_STEPS, slice_shift_for};
 use crate::search::executor::budget::N_COMPLETE_MIN;
@@ -19,6 +20,12 @@ const EXTREME_POLICIES: [Policy; 3] = [Policy::Newest, Policy::Eager, Policy::Ol
 pub(super) const N_EXTREME: usize = EXTREME_POLICIES.len();
 /// One in so many samples with stalls lets them outlast a loop of the other threads.
 const LONG_STALL_PERIOD: u64 = 3;
+
+/// The work of the shortest beginning, that of the shortest run that switches at every call, and the number of times that
+/// each is doubled.
+const BEGINNING_WORK: u64 = 2_000;
+const CALLS_WORK: u64 = 16_000;
+const BEGINNING_SHIFT_MAX: u32 = 5;
 
 /// The first samples of a search, which may be all that an expensive test gets. Each aims at a kind
 /// of race that those before it miss.
@@ -182,9 +189,35 @@ impl Search<'_> {
             plan.granularity = Granularity::Around;
         }
         plan.max_delay_ns = plan.max_delay_ns.min(self.settings.max_delay_ns);
-        plan.n_choices = plan.n_choices.min(self.work_max);
+        plan.work_max = BEGINNING_WORK << number.trailing_zeros().min(BEGINNING_SHIFT_MAX);
+        plan.n_choices = plan.n_choices.min(plan.work_max);
         plan.set_up_seed = first.schedule.plan.set_up_seed;
         self.fitted(first, plan)
+    }
+
+    /// Draws the sample with this number among those that may switch at every call.
+    pub(super) fn draw_calls(&mut self, first: &Run, number: u64) -> Plan {
+        let mut drawn = self.draw_sample(Sample::Portfolio);
+        // Under a policy, a token has room for the switches of a longer stretch.
+        if !self.random.one_in(3) {
+            (drawn.strategy, drawn.policy) = (Strategy::Bursts, Policy::Shuffled);
+        }
+        let plan = Plan {
+            granularity: Granularity::Calls,
+            // A race in plain memory needs threads.
+            is_parallel: self.is_parallel,
+            max_delay_ns: drawn.max_delay_ns.min(self.settings.max_delay_ns),
+            n_choices: first.outcome.n_calls.min(LONG_CHOICES),
+            work_max: CALLS_WORK << number.trailing_zeros().min(BEGINNING_SHIFT_MAX),
+            set_up_seed: first.schedule.plan.set_up_seed,
+            ..drawn
+        };
+        // So many steps would look like a busy wait, and like a livelock.
+        Plan {
+            has_steady_clock: true,
+            limit_shift: NO_LIMIT_SHIFT,
+            ..self.fitted(first, plan)
+        }
     }
 
     /// Draws the extreme order with this index.

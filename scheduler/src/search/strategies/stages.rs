@@ -33,6 +33,8 @@ const N_AIMED: u64 = 6;
 const SWEPT_PER_SAMPLE: u64 = 4;
 /// The multiple of `--steps` at which an execution's work ends it, however little of that is counted.
 const UNCOUNTED_FACTOR: u64 = 3;
+/// The part of a stale set-up in which a repetition is sought.
+const SPINNING_DIVISOR: u64 = 4;
 
 impl Search<'_> {
     pub(super) fn explore(&mut self) -> Result<(), Halt> {
@@ -73,6 +75,9 @@ impl Search<'_> {
         self.work_max = self.budget.work_per_execution(first.outcome.work());
         if is_sequential(&first) {
             return self.search_one_thread(&first);
+        }
+        if request.follows_plain_failure {
+            self.search_calls(&first)?;
         }
         if first.ending != Ending::Passed
             || first.outcome.counted_steps() > self.budget.steps / N_COMPLETE_MIN
@@ -201,7 +206,7 @@ impl Search<'_> {
             .steps
             .max(WORK_MAX)
             .saturating_mul(UNCOUNTED_FACTOR);
-        let mut run = match self.run_default(plan) {
+        let mut run = match self.run_unless_spinning(plan) {
             Err(Halt::Failed(failed)) if failed.ending == Ending::OnlyTimers => {
                 let patient = self.pass_with_patience(plan, failed)?;
                 self.coverage.long_wait = Some(Duration::from_nanos(patient.outcome.now_ns));
@@ -211,9 +216,12 @@ impl Search<'_> {
             result => result?,
         };
         let is_concurrent = run.outcome.seen.has(Seen::CONCURRENCY);
+        // A library's idle threads have timers too, whose pace the test cannot tell.
+        let depends_on_pace = run.outcome.seen.has(Seen::SPED_UP)
+            && (run.outcome.seen.has(Seen::TIME) || !run.outcome.is_cut);
         if !matches!(run.ending, Ending::Passed | Ending::Threads)
             && run.outcome.rest == Rest::None
-            && (run.outcome.seen.has(Seen::SPED_UP) || !is_concurrent)
+            && (depends_on_pace || !is_concurrent)
         {
             // A sequential test needs only this execution.
             plan.counted_steps_max *= if is_concurrent { 1 } else { N_COMPLETE_MIN };
@@ -237,6 +245,24 @@ impl Search<'_> {
         run.schedule.plan.may_rest &= run.outcome.rest != Rest::None
             || (run.ending != Ending::Passed && run.outcome.seen.has(Seen::SOCKET));
         Ok(run)
+    }
+
+    /// Runs the first plan. Its set-up has no limit, so one that may only spin is looked at before it goes on.
+    fn run_unless_spinning(&mut self, plan: Plan) -> Result<Run, Halt> {
+        let (totals, n_executions) = (self.totals, self.oracle.runs.n_executions);
+        let run = self.run_default(Plan {
+            doubts_set_up: !self.settings.search.trusts_set_up,
+            ..plan
+        })?;
+        if !run.outcome.has_stale_set_up {
+            return Ok(run);
+        }
+        let repetition = self.seek_repetition(&run, run.outcome.n_steps / SPINNING_DIVISOR);
+        self.coverage.spins_in_set_up = matches!(repetition, Err(Halt::Failed(_)));
+        repetition?;
+        (self.totals, self.oracle.runs.n_executions) = (totals, n_executions);
+        (self.oracle.runs.work, self.oracle.runs.counted_steps) = (0, 0);
+        self.run_default(plan)
     }
 
     /// Runs a plan without a limit on steps, and gives its schedule the limit that fits its length.

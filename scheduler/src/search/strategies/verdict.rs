@@ -75,6 +75,8 @@ pub(super) struct Coverage {
     pub(super) long_loop: Option<Listing>,
     /// `true` if no change is seen in that loop.
     pub(super) may_repeat: bool,
+    /// `true` if the state has repeated in a stale set-up.
+    pub(super) spins_in_set_up: bool,
     /// The virtual time for which the test waits, if that would usually count as a hang.
     pub(super) long_wait: Option<Duration>,
     /// The lines of a loop that a timer ends, with the steps of a usual execution and of a prolonged one.
@@ -93,6 +95,8 @@ pub(super) struct Coverage {
     pub(super) is_nondeterministic: bool,
     /// The note on a failure that needs a longer delay than is allowed.
     pub(super) late_failure: Option<String>,
+    /// The message of a failure under a fast clock, whose execution is too long for a steady one.
+    pub(super) hurried_failure: Option<String>,
     /// The start function of a thread that foreign code started, or 0.
     pub(super) foreign_start: usize,
 }
@@ -237,6 +241,7 @@ impl Search<'_> {
             n_plain_runs: self.n_plain_runs(),
             plain_ms: self.plain_ms(),
             bears_panics: self.coverage.has_panicked,
+            spins_in_set_up: self.coverage.spins_in_set_up,
             has_claims: crate::sys::claims::has_any(),
         };
         let mut line =
@@ -450,6 +455,12 @@ impl Search<'_> {
                 .map(Note::NoLines),
         );
         notes.extend(self.coverage.open_panic.clone().map(Note::OpenPanic));
+        notes.extend(
+            self.coverage
+                .hurried_failure
+                .clone()
+                .map(Note::HurriedFailure),
+        );
         let of_loop = match self.coverage.may_repeat {
             true => Note::IdleLoop,
             false => Note::LongLoop,
