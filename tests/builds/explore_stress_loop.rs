@@ -84,7 +84,7 @@ fn the_search_after_a_failed_loop_switches_between_accesses_to_plain_memory() {
     }
     #[test] fn short() { assert_eq!(add_twice(), 2 + u32::from(is_plain()), "lost") }"#;
     let package = package("plain-memory", tests);
-    explore(&package, &[]).assert_exit(1, "count.0.set(..)");
+    explore(&package, &[]).assert_exit(1, "count.0.set(");
     explore(&package, &["--replay", "short"]).assert_exit(1, "left: 1");
 
     std::fs::remove_file(package.0.join("interlock-regressions.toml")).unwrap();

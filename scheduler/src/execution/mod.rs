@@ -119,8 +119,6 @@ pub(crate) struct Execution {
     n_timer_steps: u64,
     /// The number of function calls before the last step.
     n_earlier_calls: u64,
-    /// The number of I/O calls when a program's progress was last looked at.
-    n_earlier_io_calls: u64,
     /// The number of objects and I/O calls in the early part of the set-up.
     n_early_uses: Option<u64>,
     watchdog: waits::Watchdog,
@@ -201,7 +199,6 @@ impl Execution {
             objects: objects::Objects::default(),
             n_timer_steps: 0,
             n_earlier_calls: 0,
-            n_earlier_io_calls: 0,
             n_early_uses: None,
             settles_since: None,
             options: Vec::new(),

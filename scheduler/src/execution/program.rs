@@ -45,15 +45,11 @@ impl Execution {
     }
 
     /// Returns `false` if a step shows nothing but that `main` is still in one call of a dependency. A program that runs its
-    /// own code, or prints or writes, at each tick may do so for ever on purpose.
-    pub(super) fn program_goes_on(&mut self, me: usize) -> bool {
-        let n_io_calls = self.shared.outcome.usage.n_io_calls;
-        let has_output = std::mem::replace(&mut self.n_earlier_io_calls, n_io_calls) != n_io_calls;
+    /// own code at each tick may do so for ever on purpose.
+    pub(super) fn program_goes_on(&self, me: usize) -> bool {
         let call = self.top(me).workspace_call;
         let is_waiting_call = self.is_test_thread(me) && self.top(me).task == 0;
-        has_output
-            || call != self.threads[me].last_workspace_call
-            || (call != 0 && !is_waiting_call)
+        call != self.threads[me].last_workspace_call || (call != 0 && !is_waiting_call)
     }
 
     /// Ends an execution in which `main` would wait for ever, if that is a rest and no hang.

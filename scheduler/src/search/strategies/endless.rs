@@ -125,18 +125,32 @@ impl Search<'_> {
         if short.ending != Ending::Ticks {
             return Ok(());
         }
-        let patient = Schedule::of(Plan {
-            is_patient: true,
-            counted_steps_max: self.budget.steps,
-            ..plan
-        });
-        let patient = self.oracle.run(&patient).ok_or(Halt::OutOfTime)?;
-        if patient.ending != Ending::Ticks {
-            return Ok(());
+        // A program that prints or writes as time goes by may do so for ever on purpose. Most show that soon.
+        let is_program = self.settings.subject == Subject::Program;
+        let output = self.output_of(&short);
+        let soon = is_program.then_some(Some(2 * short.outcome.now_ns));
+        for hang_after_ns in soon.into_iter().chain([None]) {
+            let patient = Schedule::of(Plan {
+                is_patient: true,
+                hang_after_ns,
+                counted_steps_max: self.budget.steps,
+                ..plan
+            });
+            let patient = self.oracle.run(&patient).ok_or(Halt::OutOfTime)?;
+            if patient.ending != Ending::Ticks || (is_program && self.output_of(&patient) != output)
+            {
+                return Ok(());
+            }
+            self.oracle.simulated_ns = patient.outcome.now_ns;
         }
-        self.oracle.simulated_ns = patient.outcome.now_ns;
         let failed = self.oracle.run(&short.schedule).ok_or(Halt::OutOfTime)?;
         Err(Halt::Failed(Box::new(failed)))
+    }
+
+    /// Returns the number of bytes that the last execution has printed, and that of its I/O calls.
+    fn output_of(&mut self, run: &Run) -> (usize, u64) {
+        let printed = self.oracle.runs.server.output();
+        (printed.len(), run.outcome.usage.n_io_calls)
     }
 
     /// Runs the extreme orders for longer than the first execution, as long as they reach the test's end.
