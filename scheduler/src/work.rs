@@ -57,10 +57,11 @@ impl Outcome {
 
     /// Returns the work so far, with that of the set-up.
     pub(crate) fn total_work(&self) -> u64 {
-        EXECUTION
-            + self.work_of_system()
-            + self.n_steps / STEPS_PER_UNIT
-            + self.n_calls / CALLS_PER_UNIT
+        EXECUTION + self.work_of_system() + self.n_steps / STEPS_PER_UNIT + self.work_of_calls()
+    }
+
+    pub(crate) fn work_of_calls(&self) -> u64 {
+        self.n_calls / CALLS_PER_UNIT
     }
 
     pub(crate) fn work(&self) -> u64 {

@@ -1,6 +1,6 @@
 //! The length of the stress loop, with which the runner follows a thin search (`model-runner/src/run/stress_loop.rs`).
 //!
-//! The loop may cost a fifth of the search. A test with 6 executions of a second each so gets about ten plain runs,
+//! The loop may cost a fifth of the search. A test with 50 executions that mostly compute so gets about five plain runs,
 //! and one that sleeps for a minute gets none. A thorough search is followed by a single run, or ten if the test reads the date.
 
 use super::Search;
@@ -13,7 +13,7 @@ use crate::shared::Seen;
 pub(super) const N_THOROUGH: u64 = 100;
 /// The part of the search's work that the loop may cost.
 const LOOP_DIVISOR: u64 = 5;
-/// The work of starting a process on a private copy, and the factor by which a test is faster without the scheduler.
+/// The work of starting a process on a private copy, and the factor by which a step is faster without the scheduler.
 const START_WORK: u64 = 10_000;
 const SPEED_UP: u64 = 10;
 const NS_PER_WORK: u64 = 1_000;
@@ -33,8 +33,11 @@ const N_RUNS: [u64; 9] = [500, 200, 100, 50, 20, 10, 5, 2, 1];
 /// Returns the cost of a plain run, with its sleeps, given the first execution. A list of operations has no such run.
 pub(super) fn plain_work(first: &Run) -> Option<u64> {
     let outcome = &first.outcome;
+    // A function call is no faster, because only the scheduler removes its hooks.
+    let of_calls = outcome.work_of_calls();
+    let of_steps = (outcome.total_work() - of_calls) / SPEED_UP;
     (first.scenario_run.is_none())
-        .then(|| START_WORK + outcome.total_work() / SPEED_UP + outcome.now_ns / NS_PER_WORK)
+        .then(|| START_WORK + of_calls + of_steps + outcome.now_ns / NS_PER_WORK)
 }
 
 impl Search<'_> {
