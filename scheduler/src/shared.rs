@@ -229,6 +229,8 @@ pub(crate) struct Plan {
     pub(crate) seeks_repetition: bool,
     /// `true` if a long set-up is cut that uses nothing new (`execution/set_up.rs`). No token has such a plan.
     pub(crate) doubts_set_up: bool,
+    /// `true` if the execution is cut once its clock has run away (`execution/clock.rs`). No token has such a plan.
+    pub(crate) doubts_clock: bool,
     /// `true` if the test counts as waiting for as long as it stays in one call, and has no deadline of its own.
     pub(crate) watches_call: bool,
     /// `true` if the test may wait for days while timers fire.
@@ -463,6 +465,8 @@ pub(crate) struct Outcome {
     pub(crate) is_cut: bool,
     /// `true` if [`Plan::doubts_set_up`] has ended it.
     pub(crate) has_stale_set_up: bool,
+    /// `true` if [`Plan::doubts_clock`] has.
+    pub(crate) has_runaway_clock: bool,
     /// `true` if the execution was ended because no real run could go on as it would have.
     pub(crate) is_impossible: bool,
     /// The number of function calls, which shows that a long computation is still running.

@@ -143,6 +143,35 @@ fn a_call_that_only_counts_the_beats_of_a_ticker_has_two_days_to_return() {
 }
 
 #[test]
+fn heartbeats_do_not_drown_a_test_in_work() {
+    let tests = "
+    #[test] fn serves() {
+        let (jobs, queue) = mpsc::channel::<(u32, Option<mpsc::Sender<()>>)>();
+        let beats = jobs.clone();
+        thread::spawn(move || {
+            let mut last = std::time::Instant::now();
+            loop {
+                thread::sleep(Duration::from_millis(1));
+                let now = std::time::Instant::now();
+                let n_due = (now - std::mem::replace(&mut last, now)).as_millis().min(20);
+                for _ in 0..n_due { _ = beats.send((1_500, None)) }
+            }
+        });
+        thread::spawn(move || for (size, done) in queue {
+            let n = AtomicU64::new(0);
+            for _ in 0..size { n.fetch_add(1, SeqCst); }
+            done.map(|done| done.send(()));
+        });
+        for _ in 0..10 {
+            let (done, result) = mpsc::channel();
+            jobs.send((4_000, Some(done))).unwrap();
+            result.recv().unwrap();
+        }
+    }";
+    explore("runaway", tests, &[]).assert_exit(0, " executions)");
+}
+
+#[test]
 fn a_program_hangs_if_for_days_only_a_dependency_ticks() {
     let library = "use std::{sync::{Mutex, mpsc}, thread, time::Duration};
     pub fn at_each_beat(job: impl Fn()) {

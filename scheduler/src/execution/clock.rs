@@ -24,6 +24,10 @@ const LONG_BUSY_STEPS: u64 = 20_000;
 const READS_PER_YIELD: u64 = 64;
 /// The skew beyond which a timer may have fired only because time was sped up.
 const SKEW_MAX_NS: u64 = 1_000_000;
+/// The number of timers that fire under a fast clock, and the work, from which the clock has *run away*: heartbeats keep the
+/// threads busy, which makes the next ones come sooner.
+const RUNAWAY_TIMERS: u32 = 256;
+const RUNAWAY_WORK: u64 = 2_000_000;
 
 /// The time that a fast machine takes for a step of unoptimised code with the calls before it, to start
 /// a thread, to wake one, and for a call on a file or socket.
@@ -43,6 +47,8 @@ pub(crate) struct Clock {
     n_waiting_steps: u64,
     /// The time that was gained by speeding up although the threads did not seem to wait.
     skew_ns: u64,
+    /// The number of timers that have fired while time was sped up.
+    n_hurried_timers: u32,
     n_reads: u64,
     /// The time during which no thread ran.
     idle_ns: u64,
@@ -68,6 +74,7 @@ impl Clock {
             n_busy_steps: 0,
             n_waiting_steps: 0,
             skew_ns: 0,
+            n_hurried_timers: 0,
             n_reads: 0,
             idle_ns: 0,
             lag_ns: 0,
@@ -261,6 +268,20 @@ impl Execution {
         self.shared.outcome.now_ns = self.clock.now_ns;
     }
 
+    #[cold]
+    fn cut_runaway_clock(&mut self) {
+        self.clock.n_hurried_timers += 1;
+        let outcome = &mut self.shared.outcome;
+        // An execution that is cut never cleans up in another program.
+        if self.clock.n_hurried_timers > RUNAWAY_TIMERS
+            && outcome.work() > RUNAWAY_WORK
+            && !outcome.seen.has(Seen::PROCESS)
+        {
+            (outcome.has_runaway_clock, outcome.is_cut) = (true, true);
+            self.stop(Stop::Steps);
+        }
+    }
+
     /// Sets the clock, and ends the waits whose deadline has passed.
     fn advance_to(&mut self, time_ns: u64) {
         self.clock.now_ns = self.clock.now_ns.max(time_ns);
@@ -273,6 +294,9 @@ impl Execution {
         }
         if self.clock.skew_ns > SKEW_MAX_NS {
             self.saw(Seen::CLOCK_SKEW);
+        }
+        if self.shared.plan.doubts_clock && self.clock.n_busy_steps > BUSY_STEPS {
+            self.cut_runaway_clock();
         }
         self.clock.expire_timers();
         for thread in 0..self.threads.len() {

@@ -105,6 +105,7 @@ impl Run {
             faults,
             strategy: Strategy::Given,
             doubts_set_up: false,
+            doubts_clock: false,
             first_free: None,
             held_back: None,
             hang_after_ns: None,

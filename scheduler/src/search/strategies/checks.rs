@@ -28,7 +28,7 @@ impl Search<'_> {
             let work_max = self.budget.steps.div_ceil(HOLDING_DIVISOR);
             schedule.plan.work_max = self.work_max.min(work_max);
         }
-        let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
+        let run = self.run_without_runaway(&schedule)?;
         let run = self.retry_with_steady_clock(run, &schedule.plan)?;
         self.learn(&run);
         match self.act_on(&schedule.plan, run) {
@@ -46,6 +46,29 @@ impl Search<'_> {
             },
             result => result,
         }
+    }
+
+    /// Runs a schedule, but with a steady clock if a fast one runs away and that lets the test end.
+    fn run_without_runaway(&mut self, schedule: &Schedule) -> Result<Run, Halt> {
+        let mut attempt = schedule.clone();
+        attempt.plan.doubts_clock = !schedule.plan.has_steady_clock && !self.needs_fast_clock;
+        let counted_steps = self.oracle.runs.counted_steps;
+        let run = self.oracle.run(&attempt).ok_or(Halt::OutOfTime)?;
+        if !run.outcome.has_runaway_clock {
+            return Ok(run);
+        }
+
+        (attempt.plan.doubts_clock, attempt.plan.has_steady_clock) = (false, true);
+        self.oracle.runs.counted_steps = counted_steps;
+        let steady = self.oracle.run(&attempt).ok_or(Halt::OutOfTime)?;
+        if steady.ending != Ending::Steps {
+            self.needs_steady_clock = true;
+            return Ok(steady);
+        }
+        // The test may wait for time to pass.
+        self.needs_fast_clock = true;
+        self.oracle.runs.counted_steps = counted_steps;
+        self.oracle.run(schedule).ok_or(Halt::OutOfTime)
     }
 
     /// Returns the failure to report, or `None` if the tasks must stay on one thread, as they do from now on.

@@ -86,8 +86,10 @@ struct Search<'a> {
     set_up: Option<set_ups::SharedSetUp>,
     /// The work after which an execution is cut, or 0.
     work_max: u64,
-    /// `true` if an execution has failed only because time was sped up.
+    /// `true` if an execution has failed or run away only because time was sped up.
     needs_steady_clock: bool,
+    /// `true` if one whose clock has run away does not end with a steady one either.
+    needs_fast_clock: bool,
     /// `true` once the default schedule has run, whose failure may be retried with more patience.
     is_measured: bool,
     put_aside: Vec<accepted::PutAside>,
@@ -124,6 +126,7 @@ pub(super) fn search(oracle: Oracle<'_>) {
         set_up: None,
         work_max: 0,
         needs_steady_clock: false,
+        needs_fast_clock: false,
         is_measured: false,
         put_aside: Vec::new(),
     };
