@@ -28,7 +28,10 @@ pub(super) fn run(mut command: Command) -> io::Result<(ExitStatus, Vec<FailedTes
     // The command has the pipe's other end.
     drop(command);
     let (sender, failures) = mpsc::channel();
-    let _reader = std::thread::spawn(move || copy(BufReader::new(log), &sender));
+    // Not joined: the log stays open for as long as a process that a test has left behind.
+    drop(std::thread::spawn(move || {
+        copy(BufReader::new(log), &sender);
+    }));
     let status = child.wait()?;
     let failed = std::iter::from_fn(|| failures.recv_timeout(DRAIN_TIME).ok());
     Ok((status, failed.collect()))
