@@ -231,6 +231,8 @@ pub(crate) struct Plan {
     pub(crate) doubts_set_up: bool,
     /// `true` if the execution is cut once its clock has run away (`execution/clock.rs`). No token has such a plan.
     pub(crate) doubts_clock: bool,
+    /// The step from which a steady clock skips to the next timer while threads spin, or 0. No token has such a plan.
+    pub(crate) skips_from: u64,
     /// `true` if the test counts as waiting for as long as it stays in one call, and has no deadline of its own.
     pub(crate) watches_call: bool,
     /// `true` if the test may wait for days while timers fire.
@@ -457,6 +459,8 @@ pub(crate) struct Outcome {
     /// The work that this execution shares with the other forks of its set-up, or 0.
     pub(crate) forked_work: u64,
     pub(crate) busy_calls: BusyCalls,
+    /// The call in which the test had waited for most of the time when a limit ended the execution, or 0.
+    pub(crate) open_wait: usize,
     /// The number of call sites that have had their first stall.
     pub(crate) n_new_stalls: u64,
     /// A hash of the addresses of the locks that were taken.

@@ -46,15 +46,16 @@ fn a_test_without_threads_fails_if_it_spins_and_passes_if_it_is_only_long() {
         let is_locked = AtomicBool::new(false);
         for _ in 0..2 { while is_locked.swap(true, SeqCst) {} }
     }
-    #[test] fn counts_on_the_heap() {
-        fn step(left: &mut [u32]) -> bool { left[0] -= 1; left[0] > 0 }
-        let (quit, mut left) = (AtomicBool::new(false), vec![15_000_000]);
-        while !quit.load(SeqCst) && step(&mut left) {}
+    #[test] fn counts_in_a_static() {
+        static mut LEFT: u32 = 15_000_000;
+        fn step() -> bool { unsafe { LEFT -= 1; LEFT > 0 } }
+        let quit = AtomicBool::new(false);
+        while !quit.load(SeqCst) && step() {}
     }";
     explore("alone", tests, &[])
         .assert_exit(1, "test locks_twice ... FAILED")
         .assert_exit(1, "is_locked is true")
-        .assert_exit(1, "test counts_on_the_heap ... ok (not concurrent)");
+        .assert_exit(1, "test counts_in_a_static ... ok (not concurrent)");
 }
 
 #[test]
@@ -68,9 +69,14 @@ fn a_loop_whose_state_moves_is_only_long() {
     #[test] fn counts_in_an_atomic() {
         beside(|_| { let n = Box::new(AtomicU64::new(0)); while n.load(SeqCst) < 1 << 32 { n.fetch_add(1, SeqCst); } })
     }
-    #[test] fn counts_on_the_heap() {
-        fn step(left: &mut [u32]) -> bool { left[0] -= 1; left[0] > 0 }
-        beside(|quit| { let mut left = vec![3_000_000]; while !quit.load(SeqCst) && step(&mut left) {} })
+    fn step(n: &mut [u32]) -> bool { n[0] += 1; n[0] < u32::MAX }
+    fn count(quit: &AtomicBool, n: &mut [u32]) { while !quit.load(SeqCst) && step(n) {} }
+    #[test] fn counts_on_the_heap() { beside(|quit| count(quit, &mut vec![1])) }
+    #[test] fn counts_in_zeroed_memory() { beside(|quit| count(quit, &mut vec![0; 9])) }
+    #[test] fn counts_in_grown_memory() { beside(|quit| { let mut n = vec![1]; n.resize(99_999, 1); count(quit, &mut n[99_000..]) }) }
+    #[test] fn counts_on_another_stack() {
+        let mut n = [1];
+        thread::scope(|scope| drop(scope.spawn(|| count(&AtomicBool::new(false), &mut n))));
     }
     #[test] fn has_a_deadline() {
         let quit = AtomicBool::new(false);
@@ -80,7 +86,7 @@ fn a_loop_whose_state_moves_is_only_long() {
             quit.store(true, SeqCst);
         });
     }";
-    explore("moves", tests, &[SMALL]).assert_exit(4, "0 failed; 5 not explored");
+    explore("moves", tests, &[SMALL]).assert_exit(4, "0 failed; 8 not explored");
 }
 
 #[test]
@@ -142,11 +148,11 @@ fn a_call_that_only_counts_the_beats_of_a_ticker_has_two_days_to_return() {
         .assert_exit(1, "test for_a_day ... ok");
 }
 
-#[test]
-fn heartbeats_do_not_drown_a_test_in_work() {
-    let tests = "
-    #[test] fn serves() {
-        let (jobs, queue) = mpsc::channel::<(u32, Option<mpsc::Sender<()>>)>();
+/// A worker whose heartbeats would drown it if the clock were sped up.
+const SERVER: &str = "
+    type Jobs = mpsc::Sender<(u32, Option<mpsc::Sender<()>>)>;
+    fn start() -> Jobs {
+        let (jobs, queue): (Jobs, _) = mpsc::channel();
         let beats = jobs.clone();
         thread::spawn(move || {
             let mut last = std::time::Instant::now();
@@ -162,13 +168,48 @@ fn heartbeats_do_not_drown_a_test_in_work() {
             for _ in 0..size { n.fetch_add(1, SeqCst); }
             done.map(|done| done.send(()));
         });
+        jobs
+    }
+    fn use_up(jobs: Jobs) {
         for _ in 0..10 {
             let (done, result) = mpsc::channel();
             jobs.send((4_000, Some(done))).unwrap();
             result.recv().unwrap();
         }
     }";
-    explore("runaway", tests, &[]).assert_exit(0, " executions)");
+
+#[test]
+fn heartbeats_do_not_drown_a_test_in_work() {
+    let tests = format!("{SERVER} #[test] fn serves() {{ use_up(start()) }}");
+    explore("runaway", &tests, &[]).assert_exit(0, " executions)");
+}
+
+#[test]
+fn beside_heartbeats_a_rare_loop_that_polls_for_a_timer_is_no_livelock() {
+    let tests = "
+    fn back_off(is_ready_later: bool) {
+        let (jobs, is_taken, is_ready) = (start(), AtomicBool::new(false), AtomicBool::new(false));
+        thread::scope(|scope| {
+            scope.spawn(|| is_taken.store(true, SeqCst));
+            if is_taken.load(SeqCst) {
+                scope.spawn(|| { thread::sleep(Duration::from_millis(200)); is_ready.store(is_ready_later, SeqCst) });
+                while !is_ready.load(SeqCst) { thread::yield_now() }
+            }
+        });
+        use_up(jobs);
+    }
+    #[test] fn for_a_while() { back_off(true) }
+    #[test] fn for_ever() { back_off(false) }";
+    explore("back-off", &format!("{SERVER}{tests}"), &["--pairs=0"])
+        .assert_exit(1, "test for_a_while ... ok")
+        .assert_exit(1, "test for_ever ... FAILED");
+}
+
+#[test]
+fn a_wait_beside_heartbeats_that_outlasts_the_search_is_named() {
+    let tests = "#[test] fn waits() { let (_done, result) = mpsc::channel::<()>(); start(); result.recv().unwrap() }";
+    explore("open-wait", &format!("{tests}{SERVER}"), &[SMALL])
+        .assert_exit(4, "the test waits at src/lib.rs:5 to the end");
 }
 
 #[test]

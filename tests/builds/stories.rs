@@ -371,6 +371,7 @@ fn a_test_that_needs_its_thread_is_explored_on_it() {
         "thread_local_of_a_busy_task",
         "thread_local_beside_a_printed_order",
         "thread_local_of_each_poll",
+        "thread_local_behind_a_pointer",
     ] {
         SEARCH.assert_exit(
             1,
@@ -400,6 +401,7 @@ fn a_thread_local_hides_no_race_that_ends_like_it() {
         "as_errors",
         "in_turn",
         "with_a_varying_message",
+        "that_is_borrowed",
     ] {
         SEARCH.assert_exit(
             1,

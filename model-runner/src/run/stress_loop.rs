@@ -151,7 +151,7 @@ pub(super) fn seems_endless(result: &TestResult) -> bool {
         && result.failing_faults().is_empty()
 }
 
-/// Withdraws the failure of a test that seems endless, if it ends on real threads. The scheduler does not see the heap, where
+/// Withdraws the failure of a test that seems endless, if it ends on real threads. The scheduler does not see a static, where
 /// a loop may keep its progress. A set-up may be of any length, so a test that was stopped in that is searched again.
 pub(super) fn check_endless(
     job: &Job<'_>,

@@ -28,6 +28,8 @@ const SKEW_MAX_NS: u64 = 1_000_000;
 /// threads busy, which makes the next ones come sooner.
 const RUNAWAY_TIMERS: u32 = 256;
 const RUNAWAY_WORK: u64 = 2_000_000;
+/// The number of steps after which a clock that skips looks again whether the threads spin.
+const SKIP_STEPS: u64 = 256;
 
 /// The time that a fast machine takes for a step of unoptimised code with the calls before it, to start
 /// a thread, to wake one, and for a call on a file or socket.
@@ -190,8 +192,25 @@ impl Execution {
             self.saw(Seen::TIME);
         }
         let left_ns = deadline_ns.saturating_sub(self.clock.now_ns);
-        let passes_ns = self.inject_delay(me, Some(left_ns)) + self.busy_step_ns();
+        let mut passes_ns = self.inject_delay(me, Some(left_ns)) + self.busy_step_ns();
+        if self.shared.plan.skips_from > 0 && self.skips_to_timer() {
+            passes_ns = left_ns;
+        }
         self.advance_to(self.clock.now_ns + passes_ns.min(left_ns.max(STEP_NS)));
+    }
+
+    /// Returns `true` if the threads have only spun lately. Unlike a fast clock, this waits for the work that a timer causes.
+    #[cold]
+    fn skips_to_timer(&mut self) -> bool {
+        let clock = &mut self.clock;
+        if self.shared.outcome.n_steps < self.shared.plan.skips_from
+            || clock.n_busy_steps < SKIP_STEPS
+        {
+            return false;
+        }
+        let n_steps = std::mem::take(&mut clock.n_busy_steps);
+        std::mem::take(&mut clock.n_waiting_steps) * 16 > n_steps
+            || self.n_quiet_steps >= SKIP_STEPS
     }
 
     /// Returns the time, and `true` if the reader polls the clock and should yield.

@@ -16,6 +16,7 @@ mod events;
 mod faults;
 mod frame;
 mod frames;
+mod heap;
 mod holding;
 mod io_errors;
 mod locks;
@@ -123,6 +124,7 @@ pub(crate) struct Execution {
     n_early_uses: Option<u64>,
     watchdog: waits::Watchdog,
     window: repetition::Window,
+    heap: heap::Heap,
     pub(crate) clock: Clock,
     run_stack: policy::RunStack,
     sampler: Sampler,
@@ -206,6 +208,7 @@ impl Execution {
             next_check_of_work: 0,
             watchdog: waits::Watchdog::default(),
             window: repetition::Window::default(),
+            heap: heap::Heap::default(),
             clock: Clock::new(plan.seed),
             run_stack: policy::RunStack::new(&plan),
             sampler: Sampler::new(&plan),

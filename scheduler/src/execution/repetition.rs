@@ -4,12 +4,15 @@
 //! execution is cut into *windows*, each as long as all before it, and it *repeats* in one if:
 //!
 //! - each thread that runs comes back to a call with the same local variables, in all functions that outlast the window;
+//! - at that call, the private blocks of the heap and the variables of the waiting threads are the same too;
 //! - the atomics come back to their values, as told by an exclusive-or of hashes of their changes;
 //! - no guard is borrowed mutably, no thread starts, no I/O happens, and no other thread has a deadline.
 //!
 //! If timers drive the loop, only the atomics of the code under test count, since a ticker's channel counts its messages.
 //! A task keeps its variables on the heap, and a reader of the clock may have a deadline. With those, the test only
 //! *may repeat*.
+
+use std::ops::Range;
 
 use super::Execution;
 use super::frames::Values;
@@ -55,11 +58,20 @@ pub(super) struct Round {
     calls: Vec<usize>,
     /// The number of those that were running at the window's start.
     n_lasting: usize,
-    /// The call site at which the thread was first looked at, with the digest of its variables.
-    first_look: Option<(u64, Option<u64>)>,
+    first_look: Option<Look>,
     n_comparisons: u32,
+    /// `true` once it has taken a step in the window, and once it has after the first quarter.
+    has_stepped: bool,
     has_run: bool,
     has_recurred: bool,
+}
+
+/// The state at a call. A digest is missing if the memory could not be read.
+#[derive(Clone, Copy)]
+struct Look {
+    site: u64,
+    variables: Option<u64>,
+    other_memory: Option<u64>,
 }
 
 impl Round {
@@ -69,10 +81,15 @@ impl Round {
         self.n_lasting = self.n_lasting.min(self.calls.len());
     }
 
-    /// Returns a digest of the lasting functions' variables. The frame of a later one would have traces of the scheduler's.
-    fn variables(&self) -> Option<u64> {
+    /// Returns the place of the lasting functions' variables. The frame of a later one would have traces of the scheduler's.
+    fn lasting_stack(&self) -> Option<Range<usize>> {
         let lasting = &self.calls[..self.n_lasting];
-        ShadowStack::current().digest(*lasting.last()?..*lasting.first()?)
+        Some(*lasting.last()?..*lasting.first()?)
+    }
+
+    /// Returns a digest of those variables, in the running thread.
+    fn variables(&self) -> Option<u64> {
+        ShadowStack::current().digest(self.lasting_stack()?)
     }
 }
 
@@ -123,6 +140,7 @@ impl Execution {
             }
             return self.begin_window();
         }
+        self.threads[me].round.has_stepped = true;
         // The first quarter shows which functions last.
         if start == 0 || n_steps < start + start / 4 {
             return;
@@ -140,16 +158,31 @@ impl Execution {
         let site = self.top(me).site;
         let round = &mut self.threads[me].round;
         round.has_run = true;
-        match round.first_look {
-            None => round.first_look = Some((site, round.variables())),
-            Some((first_site, variables))
-                if is_late && site == first_site && round.n_comparisons < COMPARISONS_MAX =>
-            {
-                round.n_comparisons += 1;
-                round.has_recurred |= variables.is_some() && round.variables() == variables;
-            }
-            Some(_) => {}
+        let Some(first) = round.first_look else {
+            let variables = round.variables();
+            let other_memory = self.digest_other_memory();
+            self.threads[me].round.first_look = Some(Look {
+                site,
+                variables,
+                other_memory,
+            });
+            return;
+        };
+        let is_due = is_late && site == first.site && round.n_comparisons < COMPARISONS_MAX;
+        if is_due && !round.has_recurred && first.variables.and(first.other_memory).is_some() {
+            round.n_comparisons += 1;
+            self.threads[me].round.has_recurred = round.variables() == first.variables
+                && self.digest_other_memory() == first.other_memory;
         }
+    }
+
+    /// Returns a digest of the heap, and of the variables that a waiting thread may have lent to a scoped one.
+    fn digest_other_memory(&mut self) -> Option<u64> {
+        let waiting = self.threads.iter().filter(|thread| {
+            matches!(thread.state, State::Blocked { .. }) && !thread.round.has_stepped
+        });
+        let stacks = Vec::from_iter(waiting.filter_map(|thread| thread.round.lasting_stack()));
+        self.heap.digest(&stacks)
     }
 
     fn begin_window(&mut self) {

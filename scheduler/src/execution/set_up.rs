@@ -99,7 +99,7 @@ impl Execution {
             && outcome.n_panics == 0
             && !outcome.has_salted_numbers
             && plan.recording == Recording::Off
-            && !plan.seeks_repetition
+            && !plan.tracks_heap()
             && plan.faults.kinds.is_empty()
             && !outcome.seen.has_any(&[Seen::PROCESS, Seen::SOCKET]);
         self.shared.plan = plan;

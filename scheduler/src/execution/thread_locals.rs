@@ -14,7 +14,7 @@ use crate::sys::ThreadLocals;
 pub(super) struct Sharing {
     /// The test's thread, followed by the workers that are in a poll.
     parties: Vec<Party>,
-    /// The block that has the values, and their hash when they were last looked at.
+    /// The block that has the values, and their digest when it got them. That covers what they point to, such as an `Rc`.
     holder: Option<(ThreadLocals, u64)>,
 }
 
@@ -66,6 +66,10 @@ impl Execution {
     /// Passes the values on at a scheduling point.
     #[cold]
     pub(super) fn hand_over(&mut self, me: usize, pause: Pause, next: usize) {
+        // A change that is undone before anybody else runs, as the flag of a `RefCell` is, cannot be seen.
+        if next == me && pause != Pause::Blocks && !self.begins_poll(me) {
+            return;
+        }
         if let Some(party_idx) = self.party_idx(me) {
             self.check_values(party_idx);
             if party_idx == 0 && pause == Pause::Blocks {
@@ -102,13 +106,17 @@ impl Execution {
         (self.sharing.parties.iter()).position(|party| party.thread == thread)
     }
 
+    fn begins_poll(&self, thread: usize) -> bool {
+        (self.party_idx(thread)).is_some_and(|idx| self.sharing.parties[idx].poll == Poll::NotBegun)
+    }
+
     /// Ends the execution if the party that has just run has changed a value beside another poll.
     fn check_values(&mut self, party_idx: usize) {
-        let has_changed = (self.sharing.holder).is_some_and(|(it, hash)| self.digest(it) != hash);
-        if has_changed && self.sharing.parties[party_idx].poll == Poll::Overlapping {
+        if self.sharing.parties[party_idx].poll == Poll::Overlapping
+            && (self.sharing.holder).is_some_and(|(block, hash)| self.digest(block) != hash)
+        {
             self.stop(Stop::NeedsCurrentThread);
         }
-        self.move_values_to(party_idx);
     }
 
     fn move_values_to(&mut self, party_idx: usize) {
@@ -125,6 +133,7 @@ impl Execution {
 
     fn digest(&self, block: ThreadLocals) -> u64 {
         let variables = self.shared.thread_locals.iter();
-        variables.fold(0, |hash, &(start, end)| block.digest(hash, start..end))
+        let words = variables.flat_map(|&(start, end)| block.words(start..end));
+        self.heap.digest_from(words.collect())
     }
 }

@@ -406,6 +406,7 @@ impl Execution {
             outcome.was_waiting || !plan.is_unlimited
         };
         if outcome.is_cut || (is_over && has_limit) {
+            self.note_open_wait();
             self.stop(Stop::Steps);
         }
     }

@@ -391,6 +391,7 @@ impl Execution {
     /// Notes that the C library has allocated memory for a thread.
     #[inline]
     pub(crate) fn allocated(&mut self, me: usize, start: usize, size: usize) {
+        self.reallocated(me, 0, start..start + size);
         if self.shared.uses.is_on && size > 0 {
             self.note_allocation(me, start..start + size);
         }

@@ -113,6 +113,23 @@ impl Execution {
         };
     }
 
+    /// Notes the call in which the test has waited for most of the time, while timers have kept other threads busy.
+    #[cold]
+    pub(super) fn note_open_wait(&mut self) {
+        let test = self.shared.outcome.test_thread;
+        let state = self.threads.get(test).map(|thread| &thread.state);
+        // The thread of an async test waits in its runtime, whatever the test awaits.
+        if let Some(State::Blocked {
+            deadline_ns: None, ..
+        }) = state
+            && self.watchdog.since_ns < self.clock.now_ns / 2
+            && self.has_seen(Seen::TIME)
+            && !self.has_seen(Seen::RUNTIME)
+        {
+            self.shared.outcome.open_wait = self.call_from_workspace(test).unwrap_or(0);
+        }
+    }
+
     pub(super) fn wake(&mut self, thread: usize) {
         self.unblock(thread);
         self.threads[thread].is_eager = !self.top(thread).has_user;

@@ -74,6 +74,7 @@ pub(crate) use linux::kernel::{
     coarse_date_ns, expire_timer, is_ready, monotonic_ns, poll, readable, real_date_ns,
     take_descriptor_activity, writable,
 };
+pub(crate) use linux::memory::Reader;
 pub(crate) use linux::network::{
     acknowledge, drain_loopback, ends, expects_input, has_open_window, has_unsent_data, is_stream,
     push, receives_datagrams, takes_clients,

@@ -49,6 +49,8 @@ pub(crate) enum Note {
     /// The message of a failure that only a fast clock may have caused.
     HurriedFailure(String),
     LongLoop(Listing),
+    /// The line at which the test waits until its execution is cut.
+    OpenWait(String),
     /// The lines of a loop in which no change is seen.
     IdleLoop(Listing),
     /// The virtual time after which a test had not ended, and that after which one had.
@@ -174,6 +176,7 @@ impl Note {
             Note::OpenPanic(message) => ("open-panic", format!("a thread panicked, and the {noun} ran on for longer than --steps allows: {message}")),
             Note::HurriedFailure(message) => ("hurried-failure", format!("the {noun} failed while its clock was sped up, and is too long to be checked at the normal pace: {message}")),
             Note::FewSetUps(n) => ("few-set-ups", format!("the set-up is long, so its random numbers and hash keys were drawn only {}; --seed gives others", if *n == 1 { "once".to_owned() } else { format!("{n} times") })),
+            Note::OpenWait(place) => ("open-wait", format!("the {noun} waits at {place} to the end, while timers keep other threads busy; it may hang there")),
             Note::LongLoop(lines) => ("long-loop", format!("to let the {noun} end, shorten the loop around {}", lines.text())),
             Note::IdleLoop(lines) => ("idle-loop", format!("no change is seen in the loop around {}, but the variables of tasks, the clock or the world outside may still end it", lines.text())),
             Note::StillRunning(time) => ("still-running", format!("the {noun} was still running after {} of simulated time", roughly(*time))),

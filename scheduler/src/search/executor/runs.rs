@@ -119,7 +119,7 @@ impl<'a> Runs<'a> {
             known == key
                 && !self.server.refuses_set_ups
                 && schedule.plan.faults.kinds.is_empty()
-                && !schedule.plan.seeks_repetition
+                && !schedule.plan.tracks_heap()
                 && (recording == Recording::Off || work >= UNRECORDED_SET_UP_WORK)
         });
         if !shares_set_up {

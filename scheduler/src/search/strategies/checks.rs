@@ -1,5 +1,6 @@
 //! The running of a search's executions within their limits, and the effect of their judgement.
 
+use super::stages::NO_LIMIT_SHIFT;
 use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::execution::CHOICES_MAX;
@@ -30,6 +31,7 @@ impl Search<'_> {
         }
         let run = self.run_without_runaway(&schedule)?;
         let run = self.retry_with_steady_clock(run, &schedule.plan)?;
+        let run = self.retry_with_skipping_clock(run)?;
         self.learn(&run);
         match self.act_on(&schedule.plan, run) {
             Err(Halt::Failed(run)) if self.is_due_to_fork(&run)? => self.run_and_check(&schedule),
@@ -127,6 +129,31 @@ impl Search<'_> {
             }
             _ => run,
         })
+    }
+
+    /// Makes a livelock a mere cut if it is only due to a steady clock, under which a loop that polls for a timer's
+    /// effect takes millions of steps.
+    fn retry_with_skipping_clock(&mut self, mut run: Run) -> Result<Run, Halt> {
+        let is_suspect = run.ending == Ending::Steps
+            && run.schedule.plan.has_steady_clock
+            && run.outcome.seen.has(Seen::TIME)
+            && !run.outcome.is_cut;
+        let Some(longest) = self.longest.filter(|_| is_suspect) else {
+            return Ok(run);
+        };
+        let mut skipping = run.schedule.clone();
+        skipping.plan.skips_from = longest.max(1);
+        skipping.plan.limit_shift = NO_LIMIT_SHIFT;
+        skipping.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
+        skipping.plan.work_max = self.work_max;
+        let skipping = self.oracle.run(&skipping).ok_or(Halt::OutOfTime)?;
+        run.outcome.is_cut = skipping.ending != Ending::Steps;
+        if let Ending::Failed(_) = skipping.ending {
+            let output = self.oracle.runs.server.output();
+            let message = Symptom::of(skipping.ending, &output, &self.settings.test).first_cause();
+            self.coverage.hurried_failure.get_or_insert(message);
+        }
+        Ok(run)
     }
 
     /// Returns `true` if the schedule of a run that went wrong now passes. A pass under other conditions then

@@ -118,6 +118,11 @@ impl Search<'_> {
     pub(super) fn search_partial_runs(&mut self, first: &Run) -> Result<TruncationReason, Halt> {
         let rest = first.outcome.rest;
         self.coverage.long_loop = self.busy_lines(first).filter(|_| rest == Rest::None);
+        let open_wait =
+            Some(first.outcome.open_wait).filter(|call| *call != 0 && rest == Rest::None);
+        self.coverage.open_wait = open_wait
+            .and_then(|call| self.oracle.runs.places.place(call))
+            .map(|(file, line)| format!("{file}:{line}"));
         let is_concurrent = first
             .outcome
             .seen

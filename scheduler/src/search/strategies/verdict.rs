@@ -73,6 +73,8 @@ pub(super) struct Coverage {
     pub(super) plain_work: Option<u64>,
     /// The lines at which a test that is too long spends its steps.
     pub(super) long_loop: Option<Listing>,
+    /// The line at which a test that has not ended waits all the while.
+    pub(super) open_wait: Option<String>,
     /// `true` if no change is seen in that loop.
     pub(super) may_repeat: bool,
     /// `true` if the state has repeated in a stale set-up.
@@ -461,6 +463,7 @@ impl Search<'_> {
                 .clone()
                 .map(Note::HurriedFailure),
         );
+        notes.extend(self.coverage.open_wait.clone().map(Note::OpenWait));
         let of_loop = match self.coverage.may_repeat {
             true => Note::IdleLoop,
             false => Note::LongLoop,

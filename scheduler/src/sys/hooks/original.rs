@@ -7,12 +7,14 @@ use crate::sys::arch;
 use crate::sys::linux::c;
 
 /// The functions that most executions call. Each look-up would cost them several page faults.
-static COMMON: [Original; 5] = [
+static COMMON: [Original; 7] = [
+    Original::new(c"calloc"),
     Original::new(c"fcntl"),
     Original::new(c"posix_memalign"),
     Original::new(c"pthread_create"),
     Original::new(c"pthread_getattr_np"),
     Original::new(c"pthread_setname_np"),
+    Original::new(c"realloc"),
 ];
 
 /// The original of a function that a hook replaces.

@@ -1,8 +1,32 @@
-//! The memory behind a system call's pointers. A bad pointer gives `EFAULT`, as it does in the kernel.
+//! The program's memory, such as that behind a system call's pointers. A bad pointer gives `EFAULT`, as it does in the kernel.
+
+use std::ops::Range;
 
 use super::c::{self, timespec};
 use super::kernel::{self, Errno, Result};
 use super::pages::PAGE_BYTES;
+
+/// A reader of memory that may have been unmapped. It must not outlive the thread's turn.
+#[derive(Default)]
+pub(crate) struct Reader {
+    readable_page: Option<usize>,
+}
+
+impl Reader {
+    /// Visits the aligned words that overlap a range, up to the first that cannot be read.
+    pub(crate) fn read(&mut self, range: Range<usize>, mut visit: impl FnMut(usize)) {
+        let start = range.start & !(align_of::<usize>() - 1);
+        for address in (start..range.end).step_by(size_of::<usize>()) {
+            let page = Some(address / PAGE_BYTES);
+            if page != self.readable_page && check_readable(address).is_err() {
+                return;
+            }
+            self.readable_page = page;
+            // SAFETY: the word is aligned and mapped, and no other thread runs.
+            visit(unsafe { (address as *const usize).read_volatile() });
+        }
+    }
+}
 
 /// Fails unless the byte at an address can be read.
 pub(crate) fn check_readable(address: usize) -> Result<()> {

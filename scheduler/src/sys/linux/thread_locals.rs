@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use super::c;
 use super::process::segments;
-use crate::random::mix;
 
 /// The number of the module that the program itself is.
 const PROGRAM_MODULE: usize = 1;
@@ -39,12 +38,15 @@ impl ThreadLocals {
         }
     }
 
-    /// Adds the bytes of a variable to a hash.
-    pub(crate) fn digest(self, hash: u64, variable: Range<usize>) -> u64 {
-        self.clamp(variable).fold(hash, |hash, offset| {
-            // SAFETY: the byte is in the block, all of which the loader has initialised.
-            let byte = unsafe { ((self.start + offset) as *const u8).read_volatile() };
-            mix(hash, byte.into())
+    /// Returns the content of a variable. Its last word is filled up with zeros.
+    pub(crate) fn words(self, variable: Range<usize>) -> impl Iterator<Item = usize> {
+        let Range { start, end } = self.clamp(variable);
+        (start..end).step_by(size_of::<usize>()).map(move |word| {
+            usize::from_ne_bytes(std::array::from_fn(|idx| match word + idx < end {
+                // SAFETY: the byte is in the block, all of which the loader has initialised.
+                true => unsafe { ((self.start + word + idx) as *const u8).read_volatile() },
+                false => 0,
+            }))
         })
     }
 
