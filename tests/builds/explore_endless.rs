@@ -199,9 +199,14 @@ fn beside_heartbeats_a_rare_loop_that_polls_for_a_timer_is_no_livelock() {
         use_up(jobs);
     }
     #[test] fn for_a_while() { back_off(true) }
-    #[test] fn for_ever() { back_off(false) }";
+    #[test] fn for_ever() { back_off(false) }
+    #[test] fn until_a_watchdog_barks() {
+        thread::spawn(|| { thread::sleep(Duration::from_millis(300)); std::process::exit(1) });
+        back_off(false)
+    }";
     explore("back-off", &format!("{SERVER}{tests}"), &["--pairs=0"])
         .assert_exit(1, "test for_a_while ... ok")
+        .assert_exit(1, "2 failed (1 cause)")
         .assert_exit(1, "test for_ever ... FAILED");
 }
 

@@ -147,12 +147,8 @@ impl Search<'_> {
         skipping.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
         skipping.plan.work_max = self.work_max;
         let skipping = self.oracle.run(&skipping).ok_or(Halt::OutOfTime)?;
-        run.outcome.is_cut = skipping.ending != Ending::Steps;
-        if let Ending::Failed(_) = skipping.ending {
-            let output = self.oracle.runs.server.output();
-            let message = Symptom::of(skipping.ending, &output, &self.settings.test).first_cause();
-            self.coverage.hurried_failure.get_or_insert(message);
-        }
+        // A failure may be that of a watchdog, which confirms the livelock.
+        run.outcome.is_cut = skipping.ending == Ending::Passed;
         Ok(run)
     }
 
