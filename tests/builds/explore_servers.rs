@@ -89,6 +89,22 @@ fn the_rows_that_a_program_takes_from_a_server_are_kept() {
 }
 
 #[test]
+fn a_server_that_answers_and_hangs_up_at_once_causes_no_deadlock() {
+    let package = Scratch::with_warm_target("explore-hang-up");
+    // The pauses sweep over the moment at which the execution goes idle.
+    let answer = |number: usize, mut client: TcpStream| {
+        (0..number % 200 * 20).for_each(|_| std::hint::spin_loop());
+        client.write_all(b"!").unwrap();
+    };
+    let (run, _) = beside_server(answer, |address| {
+        let test = format!(r#"for _ in 0..4_000 {{ assert_eq!(ask("{address}"), "!") }}"#);
+        package.package(&format!("{ASK} #[test] fn asks() {{ {test} }}"));
+        package.run(&["test", "--explore"])
+    });
+    run.assert_exit(0, "test asks ... ok");
+}
+
+#[test]
 fn a_file_that_a_test_guards_from_its_server_is_not_lost() {
     let package = Scratch::with_warm_target("explore-restore");
     package.write("audit.toml", "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\ncheck = [{ kind = 'test', test = 'guards' }]");

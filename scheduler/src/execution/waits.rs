@@ -247,10 +247,11 @@ impl Execution {
             self.settle_children();
         }
         let is_sending = self.settle_network();
+        // A peer may answer and hang up between the two looks. In this order, its answer is seen.
+        let has_peers = !outruns_child && self.has_real_time_peers();
         if self.has_ready_descriptor() {
             return;
         }
-        let has_peers = !outruns_child && self.has_real_time_peers();
         let is_open = has_peers || self.has_seen(Seen::FOREIGN_THREAD);
         let is_futile = !is_open && self.count_futile_retry();
 
