@@ -164,7 +164,11 @@ extern "C" fn leave_slow(stack: usize) {
 /// and the values of the atomic.
 #[inline]
 pub(crate) fn access<T>(address: usize, kind: Access, perform: impl FnOnce() -> (T, Values)) -> T {
-    if with_stale_frames(|execution, me| execution.skips_access(me, address, kind)) == Some(true) {
+    let is_skipped = with_stale_frames(|execution, me| {
+        execution.note_shared_block(address, kind);
+        execution.skips_access(me)
+    });
+    if is_skipped == Some(true) {
         return perform().0;
     }
     match with(Execution::before_access) {
@@ -553,10 +557,7 @@ impl Execution {
 
     /// Returns `true` for an access of a muted logger, unless that may be spinning.
     #[inline(always)]
-    fn skips_access(&mut self, me: usize, address: usize, kind: Access) -> bool {
-        if kind == Access::Write && self.shared.plan.tracks_heap() {
-            self.heap.remove(address);
-        }
+    fn skips_access(&mut self, me: usize) -> bool {
         if !self.top(me).is_muted {
             return false;
         }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::Execution;
+use super::{Access, Execution};
 use crate::random::mix;
 use crate::shared::Plan;
 use crate::sys::Reader;
@@ -41,7 +41,7 @@ impl Heap {
 
     /// Removes the block that contains an address.
     #[cold]
-    pub(super) fn remove(&mut self, address: usize) {
+    fn remove(&mut self, address: usize) {
         if let Some(block) = self.block_at(address) {
             self.blocks.remove(&block.start);
             self.n_bytes -= block.len();
@@ -91,6 +91,14 @@ impl Execution {
         if !self.top(me).is_logging {
             self.heap.n_bytes += block.len();
             self.heap.blocks.insert(block.start, block.end);
+        }
+    }
+
+    /// Notes an atomic access, even a logger's. After a write, its block is no longer private.
+    #[inline(always)]
+    pub(super) fn note_shared_block(&mut self, address: usize, kind: Access) {
+        if kind == Access::Write && self.shared.plan.tracks_heap() {
+            self.heap.remove(address);
         }
     }
 

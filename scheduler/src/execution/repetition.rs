@@ -60,8 +60,9 @@ pub(super) struct Round {
     n_lasting: usize,
     first_look: Option<Look>,
     n_comparisons: u32,
-    /// `true` once it has taken a step in the window, and once it has after the first quarter.
+    /// `true` once it has taken a step in the window.
     has_stepped: bool,
+    /// `true` once it has taken one after the window's first quarter.
     has_run: bool,
     has_recurred: bool,
 }
