@@ -94,6 +94,10 @@ pub(crate) enum Purpose {
     Catch,
     /// A call that fails if its cell has been initialised.
     SetOnce,
+    /// The way to a thread-local, which says nothing of what is done there.
+    ThreadLocal,
+    /// A use of a `Cell` or `RefCell`, which may be within a thread-local.
+    Cell,
 }
 
 /// The hooks that a function needs in patched code.
@@ -374,6 +378,13 @@ impl Name {
             Purpose::Once
         } else if name == "tempfile" {
             Purpose::TemporaryName
+        } else if self.path.starts_with("std::thread::local::LocalKey::") {
+            match self.function() {
+                "with" | "try_with" => Purpose::ThreadLocal,
+                _ => Purpose::Cell,
+            }
+        } else if self.path.starts_with("core::cell::") {
+            Purpose::Cell
         } else {
             match (self.parent(), self.function()) {
                 ("MaybeDone" | "TryMaybeDone", "poll") => Purpose::Branch,

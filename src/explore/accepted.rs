@@ -142,7 +142,8 @@ impl Accepted {
                     true => " in another place",
                     false => "",
                 };
-                let known = Vec::from_iter(kinds.iter().map(Symptom::to_string)).join("` and `");
+                let results = kinds.iter().filter(|it| !it.is_race());
+                let known = Vec::from_iter(results.map(Symptom::to_string)).join("` and `");
                 let verb = if symptom.is_failure() { "" } else { "is " };
                 report.notes.push(format!(
                     "{name} is accepted as `{known}`, but now it {verb}{symptom}{place}"

@@ -79,6 +79,12 @@ impl Symptom {
                 fingerprint: has_fingerprints.then_some(*it),
             }));
         }
+        let races = failure.races.iter().filter(|_| has_fingerprints);
+        symptoms.extend(races.map(|it| Symptom {
+            faults: FaultKinds::default(),
+            kind: SymptomKind::Failure(FailureClass::Races),
+            fingerprint: Some(*it),
+        }));
         symptoms
     }
 
@@ -106,6 +112,10 @@ impl Symptom {
         matches!(self.kind, SymptomKind::Failure(_))
     }
 
+    pub(super) fn is_race(self) -> bool {
+        self.kind == SymptomKind::Failure(FailureClass::Races)
+    }
+
     /// A failure needs its own entry. A test without a verdict is covered by any entry that needs no
     /// further faults and names no single failure, since nobody relies on that test passing in such a run.
     pub(super) fn is_covered_by(self, known: &[Symptom]) -> bool {
@@ -119,10 +129,11 @@ impl Symptom {
 }
 
 impl SymptomKind {
-    const ALL: [SymptomKind; 5] = [
+    const ALL: [SymptomKind; 6] = [
         Self::Failure(FailureClass::Fails),
         Self::Failure(FailureClass::Hangs),
         Self::Failure(FailureClass::Crashes),
+        Self::Failure(FailureClass::Races),
         Self::NotExplored,
         Self::NotSupported,
     ];
@@ -132,6 +143,7 @@ impl SymptomKind {
             Self::Failure(FailureClass::Fails) => "fails",
             Self::Failure(FailureClass::Hangs) => "hangs",
             Self::Failure(FailureClass::Crashes) => "crashes",
+            Self::Failure(FailureClass::Races) => "races",
             Self::NotExplored => "not-explored",
             Self::NotSupported => "not-supported",
         }

@@ -96,11 +96,11 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     );
     explore(&scratch, &["--accept", "race"]).assert_exit(0, "1 accepted");
     assert_eq!(scratch.read(REGRESSIONS), saved);
-    // Users commit fingerprints, so this one must never change.
+    // Users commit fingerprints, so these must never change.
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #25466fbb"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb", "races #d460066a"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -177,6 +177,48 @@ fn work() {
     assert!(!has("known"));
 }
 "#;
+
+/// A file switches on each lost update. Both end in one assertion, with one message.
+const TWO_RACES: &str = r#"
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+fn hit(hits: &AtomicU32, is_racy: bool) {
+    if is_racy { hits.store(hits.load(SeqCst) + 1, SeqCst) } else { hits.fetch_add(1, SeqCst); }
+}
+fn pay(paid: &AtomicU32, is_racy: bool) {
+    if is_racy { paid.store(paid.load(SeqCst) + 1, SeqCst) } else { paid.fetch_add(1, SeqCst); }
+}
+#[test] fn totals() {
+    let [known, new] = ["known", "new"].map(|file| std::path::Path::new(file).exists());
+    let (hits, paid) = (AtomicU32::new(0), AtomicU32::new(0));
+    let serve = || { hit(&hits, known); pay(&paid, new) };
+    std::thread::scope(|scope| { scope.spawn(serve); serve() });
+    assert!(hits.into_inner() + paid.into_inner() == 4);
+}
+"#;
+
+#[test]
+fn an_accepted_race_hides_no_other_in_its_assertion() {
+    let scratch = Scratch::with_warm_target("explore-accept-one-of-two-races");
+    scratch.package(TWO_RACES).write("known", "");
+    let explore = |more: &[&str]| scratch.run(&[&["test", "--explore"], more].concat());
+    explore(&["--accept"]).assert_exit(0, "1 accepted");
+    let with_one_race = scratch.read(ACCEPTED);
+    scratch.package(&format!("\n\n{TWO_RACES}"));
+    explore(&["--seed=1"]).assert_exit(0, "1 accepted");
+
+    scratch.write("new", "");
+    explore(&[])
+        .assert_exit(1, "between `paid.load(SeqCst)`")
+        .assert_exit(1, "but now it races in another place");
+    explore(&["--accept"]).assert_exit(0, "1 accepted");
+    assert_eq!(scratch.read(ACCEPTED).matches("races #").count(), 2);
+    explore(&["--seed=2"]).assert_exit(0, "1 accepted");
+
+    // An older file lists no race.
+    let (without_race, _) = with_one_race.split_once(", \"races").unwrap();
+    scratch.write(ACCEPTED, format!("{without_race}]\n"));
+    explore(&[]).assert_exit(0, "1 accepted");
+}
 
 #[test]
 fn an_accepted_failure_hides_no_other() {

@@ -372,6 +372,9 @@ fn a_test_that_needs_its_thread_is_explored_on_it() {
         "thread_local_beside_a_printed_order",
         "thread_local_of_each_poll",
         "thread_local_behind_a_pointer",
+        "thread_local_in_the_order_of_an_atomic",
+        "thread_local_updated_around_a_lock",
+        "thread_local_without_a_safe_cell",
     ] {
         SEARCH.assert_exit(
             1,
@@ -402,6 +405,8 @@ fn a_thread_local_hides_no_race_that_ends_like_it() {
         "in_turn",
         "with_a_varying_message",
         "that_is_borrowed",
+        "that_tasks_change",
+        "that_changes_around_it",
     ] {
         SEARCH.assert_exit(
             1,

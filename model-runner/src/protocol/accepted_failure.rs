@@ -11,6 +11,8 @@ pub enum FailureClass {
     Hangs,
     /// Death by a signal.
     Crashes,
+    /// A race that interrupts an update, and so causes a failure of another class.
+    Races,
 }
 
 /// A failing statement that a team has accepted.
@@ -48,10 +50,10 @@ impl AcceptedFailure {
     }
 
     pub(crate) fn parse(text: &str) -> Option<AcceptedFailure> {
-        use FailureClass::{Crashes, Fails, Hangs};
+        use FailureClass::{Crashes, Fails, Hangs, Races};
         let mut words = text.split_whitespace();
         Some(AcceptedFailure {
-            class: *[Fails, Hangs, Crashes].get(words.next()?.parse::<usize>().ok()?)?,
+            class: *[Fails, Hangs, Crashes, Races].get(words.next()?.parse::<usize>().ok()?)?,
             fingerprint: match words.next()? {
                 "any" => None,
                 number => Some(number.parse().ok()?),

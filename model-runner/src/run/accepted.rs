@@ -65,6 +65,8 @@ pub(super) fn add_put_aside(result: &mut TestResult) {
 /// Returns a new failure, with the accepted ones as its further failures.
 pub(super) fn before(mut new: Failure, accepted: Option<&Failure>) -> Failure {
     new.further.extend(accepted.into_iter().flat_map(each_of));
+    new.races
+        .extend(accepted.into_iter().flat_map(|it| &it.races));
     new
 }
 

@@ -29,7 +29,7 @@ impl Frame {
 impl Execution {
     /// Keeps the patched code, unless this execution must see every call.
     pub(super) fn choose_code(&mut self) {
-        if self.is_traced || self.seeks_repetition() || self.switches_at_calls() {
+        if self.is_traced || self.shared.plan.tracks_heap() || self.switches_at_calls() {
             sys::restore_code(&self.symbols);
         } else if sys::is_code_patched() {
             self.code = Code::Patched;

@@ -214,7 +214,7 @@ impl Execution {
             return self.publish_frame(me);
         }
         // These executions look at every call.
-        if self.is_traced || self.shared.changes.are_watched || self.seeks_repetition() {
+        if self.is_traced || self.shared.changes.are_watched || self.shared.plan.tracks_heap() {
             return;
         }
         let frame = self.top(me);
@@ -270,16 +270,20 @@ impl Execution {
         {
             self.reach_await(me, Some(caller), Await::Waits);
         }
-        let class = self.symbols.class(address);
+        let class = *self.symbols.class(address);
         let is_coarse = self.shared.plan.granularity.is_coarse();
-        match self.threads[me].frames.last() {
+        let is_before_access = matches!(class.purpose, Purpose::Cell | Purpose::ThreadLocal)
+            && self.is_sharing()
+            && self.reach_access(me, class.purpose, caller);
+        let then = match self.threads[me].frames.last() {
             Some(parent) if parent.is_muted && class.can_be_muted() => Then::GoOn,
-            Some(parent) if is_coarse && parent.includes(class) => Then::GoOn,
+            Some(parent) if is_coarse && parent.includes(&class) => Then::GoOn,
             _ => match self.push_frame(me, caller, address, stack) {
                 Then::GoOn if self.switches_at_calls() => self.at_call(me),
                 then => then,
             },
-        }
+        };
+        if is_before_access { Then::Switch } else { then }
     }
 
     #[inline(always)]

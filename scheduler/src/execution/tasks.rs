@@ -183,7 +183,9 @@ impl Execution {
         self.saw(Seen::TASK_CHOICE);
         let options = &POSITIONS[..n_options.min(POSITIONS.len())];
         let picked = self.decide(kind, me, options, 0, true);
-        self.shared.outcome.n_preemptions += u32::from(picked != 0);
+        if picked != 0 {
+            self.count_preemption(me);
+        }
         picked
     }
 }

@@ -2,10 +2,14 @@
 //!
 //! On their one thread, the test and its tasks all see the same thread-locals. So the values move to whichever of
 //! them runs, and a test that sets a `tracing` subscriber passes with workers too. If it still fails, that is for a
-//! race. On one thread, no value can change in the middle of another poll, so such an execution ends without a result.
+//! race. But on one thread no value changes in the middle of another poll, so the outcome tells whether one has, and in
+//! which order the polls have used their cells.
 
 use super::Execution;
+use super::locks::LockContext;
 use super::threads::Pause;
+use crate::class::Purpose;
+use crate::random::mix;
 use crate::shared::Stop;
 use crate::sys::ThreadLocals;
 
@@ -23,6 +27,14 @@ struct Party {
     thread: usize,
     block: ThreadLocals,
     poll: Poll,
+    /// A hash of the poll's accesses to cells, or 0 before the first.
+    accesses: u64,
+    /// `true` if the poll has called a cell, so that `accesses` may account for its changes.
+    uses_cells: bool,
+    /// The call of an access that takes place once the thread has its turn again.
+    due_access: Option<usize>,
+    /// The number of the thread's operations at its last access, or at the start of the poll.
+    n_operations: u32,
 }
 
 /// The state of a task's poll, or of the test function's run up to its next wait.
@@ -68,18 +80,24 @@ impl Execution {
     pub(super) fn hand_over(&mut self, me: usize, pause: Pause, next: usize) {
         // A change that is undone before anybody else runs, as the flag of a `RefCell` is, cannot be seen.
         if next == me && pause != Pause::Blocks && !self.begins_poll(me) {
+            if let Some(party_idx) = self.party_idx(me) {
+                self.make_due_access(party_idx);
+            }
             return;
         }
         if let Some(party_idx) = self.party_idx(me) {
             self.check_values(party_idx);
-            if party_idx == 0 && pause == Pause::Blocks {
-                self.sharing.parties[0].poll = Poll::NotBegun;
+            let waits_for_lock = self.top(me).context != LockContext::None;
+            if party_idx == 0 && pause == Pause::Blocks && !waits_for_lock {
+                let test = &mut self.sharing.parties[0];
+                (test.poll, test.accesses, test.uses_cells) = (Poll::NotBegun, 0, false);
             }
         }
         let Some(next_idx) = self.party_idx(next) else {
             return;
         };
         self.move_values_to(next_idx);
+        self.make_due_access(next_idx);
 
         let parties = &mut self.sharing.parties;
         if parties[next_idx].poll == Poll::NotBegun {
@@ -93,11 +111,54 @@ impl Execution {
         }
     }
 
+    /// Notes a call of a cell or a thread-local. Returns `true` if the thread must first let others run, so that an explanation
+    /// can tell the access from the operation before it.
+    #[cold]
+    pub(super) fn reach_access(&mut self, me: usize, purpose: Purpose, caller: usize) -> bool {
+        let frame = *self.top(me);
+        let Some(party_idx) = (self.party_idx(me)).filter(|_| frame.is_user || frame.is_logging)
+        else {
+            return false;
+        };
+        let n_operations = self.threads[me].n_operations;
+        let party = &mut self.sharing.parties[party_idx];
+        party.due_access = Some(caller);
+        // A thread-local has a cell of its own for its state.
+        party.uses_cells |= purpose == Purpose::Cell && (frame.is_owned || frame.is_logging);
+        let switches = party.n_operations != n_operations
+            && frame.is_user
+            && frame.context == LockContext::None;
+        party.n_operations = n_operations;
+        if !switches {
+            self.make_due_access(party_idx);
+        }
+        switches
+    }
+
+    fn make_due_access(&mut self, party_idx: usize) {
+        let parties = &mut self.sharing.parties;
+        let Some(caller) = parties[party_idx].due_access.take() else {
+            return;
+        };
+        let own = mix(parties[party_idx].accesses, caller as u64);
+        parties[party_idx].accesses = own;
+        let interleaving = &mut self.shared.outcome.thread_locals.interleaving;
+        for (idx, other) in parties.iter().enumerate() {
+            if idx != party_idx && other.accesses != 0 {
+                *interleaving = mix(*interleaving, mix(other.accesses, own));
+            }
+        }
+    }
+
     fn add_party(&mut self, thread: usize, poll: Poll) {
         let party = ThreadLocals::current().map(|block| Party {
             thread,
             block,
             poll,
+            accesses: 0,
+            uses_cells: false,
+            due_access: None,
+            n_operations: self.threads[thread].n_operations,
         });
         self.sharing.parties.extend(party);
     }
@@ -110,12 +171,16 @@ impl Execution {
         (self.party_idx(thread)).is_some_and(|idx| self.sharing.parties[idx].poll == Poll::NotBegun)
     }
 
-    /// Ends the execution if the party that has just run has changed a value beside another poll.
+    /// Notes whether the party that has just run has changed a value beside another poll.
     fn check_values(&mut self, party_idx: usize) {
         if self.sharing.parties[party_idx].poll == Poll::Overlapping
             && (self.sharing.holder).is_some_and(|(block, hash)| self.digest(block) != hash)
         {
-            self.stop(Stop::NeedsCurrentThread);
+            self.shared.outcome.thread_locals.is_changed = true;
+            // No call shows the accesses to an `UnsafeCell`.
+            if !self.sharing.parties[party_idx].uses_cells {
+                self.stop(Stop::NeedsCurrentThread);
+            }
         }
     }
 

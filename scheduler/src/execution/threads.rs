@@ -431,7 +431,9 @@ impl Execution {
             let goes_on = yielding.is_none() && self.is_runnable(last);
             let top = options[options.len() - 1];
             picked = self.decide(Choice::Run, last, options, top, goes_on);
-            self.shared.outcome.n_preemptions += u32::from(goes_on && picked != last);
+            if goes_on && picked != last {
+                self.count_preemption(last);
+            }
         }
         self.run_stack.run(picked);
         self.last = picked;
@@ -493,9 +495,17 @@ impl Execution {
         };
         let is_costly = goes_on || yielding.is_some();
         let picked = self.decide(Choice::Run, last, options, default, is_costly);
-        self.shared.outcome.n_preemptions += u32::from(is_costly && picked != default);
+        if is_costly && picked != default {
+            self.count_preemption(last);
+        }
         self.streak = if picked == last { self.streak + 1 } else { 0 };
         self.last = picked;
         picked
+    }
+
+    pub(super) fn count_preemption(&mut self, thread: usize) {
+        let call = mix(0, self.top(thread).workspace_call.into());
+        self.shared.outcome.n_preemptions += 1;
+        self.shared.outcome.preempted_calls |= 1 << (call % u64::from(u128::BITS));
     }
 }

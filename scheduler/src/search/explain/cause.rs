@@ -9,7 +9,7 @@ use super::probe::{Probes, traced};
 use super::reruns::{Reruns, Wanted};
 use super::slice::{self, Length};
 use super::transcript::Recorder;
-use super::writer;
+use super::{interruption, writer};
 use crate::json::Value;
 use crate::search::base::notes::{LimitReached, Note, OrderChange};
 use crate::search::executor::judge::LIVELOCK_FACTOR;
@@ -104,6 +104,20 @@ impl Cause {
             Some(_) => self.cut.is_some(),
             None => self.cut.is_some() || self.nearest.is_some(),
         }
+    }
+
+    /// Returns `true` if a race on an object is confirmed.
+    pub(crate) fn has_race_on_object(&self) -> bool {
+        let race = self.explanation.as_ref().and_then(|it| it.race);
+        race.is_some_and(|it| it.location.is_some())
+    }
+
+    /// Returns the second end of the update that the race interrupts, in the function that has both ends.
+    pub(crate) fn end_of_interrupted_update(&self) -> Option<&Frame> {
+        let Explanation { trace, race, .. } = self.explanation.as_ref()?;
+        let race = race.filter(|race| interruption::splits_one_operation(trace, race))?;
+        let (first, late) = (&trace.steps[race.first_end?], &trace.steps[race.late]);
+        interruption::parting_frames(first, late).map(|(_, second)| second)
     }
 
     /// Returns the note for a failure that tokio's own order of tasks does not have.

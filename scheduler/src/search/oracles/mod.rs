@@ -36,6 +36,8 @@ pub(crate) struct Oracle<'a> {
     pub(crate) may_have_further_failures: bool,
     /// Whether the rest of the search has passed, if it has gone on after each failure.
     pub(crate) has_passed_otherwise: Option<bool>,
+    /// The fingerprints of the races behind accepted failures that are not accepted themselves.
+    pub(crate) new_races: Vec<u32>,
 }
 
 impl<'a> Oracle<'a> {
@@ -52,6 +54,7 @@ impl<'a> Oracle<'a> {
             further_failures: Vec::new(),
             may_have_further_failures: false,
             has_passed_otherwise: None,
+            new_races: Vec::new(),
         }
     }
 

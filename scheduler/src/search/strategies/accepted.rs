@@ -3,7 +3,7 @@
 //! Such a failure is put aside, and is reported only if the rest of the search has passed.
 
 use super::{Halt, Search};
-use crate::accepted_failure::AcceptedFailure;
+use crate::accepted_failure::{AcceptedFailure, FailureClass};
 use crate::explore_request::FURTHER_FAILURES_MAX;
 use crate::search::executor::budget::Stage;
 use crate::search::executor::run::{Ending, Run};
@@ -13,6 +13,9 @@ use crate::shared::Seen;
 
 /// The number of samples of a test whose default schedule fails, so that no stage can start from it.
 const N_SAMPLES: u64 = 200;
+
+/// The fingerprint by which a test's entries say that none of its failures had an interrupted update.
+const NO_RACE: u32 = 0;
 
 /// A failure after which the search has gone on.
 pub(super) struct PutAside {
@@ -30,13 +33,21 @@ impl Search<'_> {
             return false;
         }
         let output = self.oracle.runs.server.output();
-        let class = Symptom::of_run(run, &output, &self.settings.test).class();
+        let symptom = Symptom::of_run(run, &output, &self.settings.test);
+        let class = symptom.class();
         let Some((_, fingerprints)) = nearby::fingerprinted(&mut self.oracle, run) else {
             return false;
         };
         let fingerprints = Vec::from_iter(fingerprints);
         let faults = Vec::from_iter(run.injected_faults.iter().map(|it| it.point.kind().id()));
         let entries = AcceptedFailure::all_of(class, &fingerprints, &faults);
+        let is_accepted = entries.iter().all(|it| it.is_among(&request.accepted));
+        // The statements of a cycle name its bug, and a fault needs no race.
+        let may_have_race = faults.is_empty() && !run.has_cycle();
+        if may_have_race && request.tells_races_apart(class) && (is_accepted || request.accepts_all)
+        {
+            self.suspects.add(run, symptom.message(&[]));
+        }
         let is_known = |it: &AcceptedFailure| {
             self.put_aside
                 .iter()
@@ -45,7 +56,6 @@ impl Search<'_> {
         if entries.iter().all(is_known) {
             return true;
         }
-        let is_accepted = entries.iter().all(|it| it.is_among(&request.accepted));
         let is_full = self.put_aside.len() == FURTHER_FAILURES_MAX;
         if is_full || !(is_accepted || request.accepts_all) {
             return is_accepted;
@@ -95,8 +105,11 @@ impl Search<'_> {
         if failures.is_empty() || !is_told {
             return result;
         }
+        let new_race = self.find_new_races(&failures[0].run);
         let failed = if let Err(Halt::Failed(run)) = result {
             *run
+        } else if let Some(run) = new_race {
+            run
         } else {
             let first = failures.remove(0);
             self.is_regression = first.is_regression;
@@ -111,5 +124,27 @@ impl Search<'_> {
         // The report reads the output of the last execution.
         self.oracle.run(&failed.schedule);
         Err(Halt::Failed(Box::new(failed)))
+    }
+
+    /// Lists the races that are not accepted yet. Returns a failure of the first, unless this search accepts it.
+    fn find_new_races(&mut self, failed: &Run) -> Option<Run> {
+        let suspects = std::mem::take(&mut self.suspects);
+        // A failure that no order avoids has no race.
+        if suspects.is_empty() || self.oracle.control.is_none() {
+            return None;
+        }
+        let request = &self.settings.search;
+        failure::begin_report(&mut self.oracle, failed, self.totals.n_truncated);
+        let mut races = suspects.races(&mut self.oracle);
+        if request.accepts_all && races.is_empty() && !request.lists_races() {
+            self.oracle.new_races.push(NO_RACE);
+        }
+        races.retain(|race| {
+            let entries = AcceptedFailure::all_of(FailureClass::Races, &[race.fingerprint], &[]);
+            !entries.iter().all(|it| it.is_among(&request.accepted))
+        });
+        (self.oracle.new_races).extend(races.iter().map(|race| race.fingerprint));
+        let first = races.into_iter().next().filter(|_| !request.accepts_all);
+        first.map(|race| race.run)
     }
 }

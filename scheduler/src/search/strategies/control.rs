@@ -33,6 +33,8 @@ impl Search<'_> {
         let deadline = self.oracle.runs.deadline;
         let origin = if self.is_regression {
             Origin::SavedSchedule
+        } else if !self.oracle.new_races.is_empty() && !settings.search.accepts_all {
+            Origin::NewRace
         } else {
             Origin::Search
         };

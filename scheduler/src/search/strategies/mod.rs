@@ -29,6 +29,7 @@ use crate::search::executor::run::Run;
 use crate::search::executor::symptom;
 use crate::search::oracles::Oracle;
 use crate::search::oracles::faults::Account;
+use crate::search::triage::accepted_races::Suspects;
 use crate::settings::Settings;
 use crate::shared::Granularity;
 
@@ -93,6 +94,7 @@ struct Search<'a> {
     /// `true` once the default schedule has run, whose failure may be retried with more patience.
     is_measured: bool,
     put_aside: Vec<accepted::PutAside>,
+    suspects: Suspects,
 }
 
 /// Searches a test, and writes the result.
@@ -129,6 +131,7 @@ pub(super) fn search(oracle: Oracle<'_>) {
         needs_fast_clock: false,
         is_measured: false,
         put_aside: Vec::new(),
+        suspects: Suspects::default(),
     };
     let result = if settings.search.is_dry_run {
         search.only_dry_run()

@@ -38,6 +38,8 @@ pub(crate) enum Origin {
     Search,
     /// The schedule has failed in an earlier run, so it keeps its token.
     SavedSchedule,
+    /// Only its race is new, and a simpler schedule may have an accepted one.
+    NewRace,
 }
 
 /// Reports the failure of the last execution. `n_truncated` executions before it have reached a limit.
@@ -53,7 +55,7 @@ pub(crate) fn report(
     begin_report(oracle, &run, n_truncated);
     let cut = match origin {
         Origin::Search => simplify(oracle, &mut run, signature).err(),
-        Origin::SavedSchedule => None,
+        Origin::SavedSchedule | Origin::NewRace => None,
     };
     let settings = oracle.runs.settings;
     let (output, mut table) = match examine(oracle, &run) {
@@ -234,6 +236,7 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
     line["further"] = json!(oracle.further_failures);
     line["has_passed_otherwise"] = json!(oracle.has_passed_otherwise);
     line["fingerprints"] = json!(table.fingerprints);
+    line["races"] = json!(oracle.new_races);
     if let Some(harm) = run.harm() {
         line["harm"] = json!(harm.id());
         line["faults"] =

@@ -1,5 +1,6 @@
 //! The handling of a failure: its simplification, its report and its replay.
 
+pub(super) mod accepted_races;
 pub(super) mod failure;
 pub(super) mod follow;
 pub(super) mod further;

@@ -1,6 +1,11 @@
 //! The tests that fail as soon as their tasks leave their one thread, as one that reads a thread-local
 //! does. That failure is the scheduler's doing, but a race that comes before it is real. So is one that fails the test
 //! while its workers share its thread-locals, even in the same assertion.
+//!
+//! If polls have used those in turns, as no single thread can, that order may be the cause. It is not if another
+//! execution has the same order and passes.
+
+use std::collections::BTreeSet;
 
 use crate::random::mix;
 use crate::search::base::notes::LimitReached;
@@ -24,7 +29,7 @@ pub(crate) fn real_failure(
     oracle: &mut Oracle<'_>,
     failed: Run,
 ) -> Result<Option<Run>, LimitReached> {
-    if !may_have_moved(&failed) {
+    if !may_have_moved(&failed) && !failed.outcome.thread_locals.is_changed {
         return Ok(Some(failed));
     }
     let work = oracle.runs.work;
@@ -57,6 +62,7 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
         strategy: Strategy::Given,
         policy: Policy::RoundRobin,
         is_parallel: false,
+        shares_thread_locals: false,
         n_fixed: 0,
         steps_max: well_past(failed),
         ..failed.schedule.plan
@@ -121,25 +127,64 @@ fn other_failure(
 
     let mut probe_budget = ProbeBudget::new(oracle, EXECUTIONS, WORK);
     let mut examined = Vec::new();
+    let mut harmless_orders = BTreeSet::new();
+    let mut doubtful = Vec::new();
     for schedule in first.into_iter().chain(samples) {
         let run = match probe_budget.run(oracle, &schedule) {
             Ok(run) => run,
             Err(LimitReached::Budget) => break,
             Err(limit) => return Err(limit),
         };
-        if run.has_cycle() {
+        let thread_locals = run.outcome.thread_locals;
+        if run.ending == Ending::Passed {
+            harmless_orders.insert(thread_locals.interleaving);
+        } else if run.has_cycle() && thread_locals.doubtful_order().is_none() {
             return Ok(Some(run));
-        }
-        let outline = FineOutline::of_last_execution(&mut oracle.runs, &run);
-        let outline = (outline, run.schedule.plan.shares_thread_locals);
-        if has_failed(&run) && !oracle.has_only_moved(&run) && !examined.contains(&outline) {
-            if Cause::find(oracle, &run).may_be_race() {
+        } else if (has_failed(&run) || run.has_cycle()) && !oracle.has_only_moved(&run) {
+            let outline = FineOutline::of_last_execution(&mut oracle.runs, &run);
+            if thread_locals.doubtful_order().is_some() {
+                doubtful.push((run, outline));
+            } else if is_new_race(oracle, &run, outline, &mut examined) {
                 return Ok(Some(run));
             }
-            examined.push(outline);
+        }
+    }
+    doubtful.retain(|(run, _)| harmless_orders.contains(&run.outcome.thread_locals.interleaving));
+    for (run, outline) in doubtful {
+        if run.has_cycle() || is_new_race(oracle, &run, outline, &mut examined) {
+            return Ok(Some(run));
         }
     }
     Ok(None)
+}
+
+/// A failure that has no race, and whether its workers have shared the thread-locals and changed them.
+type Examined = (FineOutline, bool, bool);
+
+fn is_new_race(
+    oracle: &mut Oracle<'_>,
+    run: &Run,
+    outline: FineOutline,
+    examined: &mut Vec<Examined>,
+) -> bool {
+    let is_changed = run.outcome.thread_locals.is_changed;
+    let key = (outline, run.schedule.plan.shares_thread_locals, is_changed);
+    if examined.contains(&key) {
+        return false;
+    }
+    examined.push(key);
+    let cause = Cause::find(oracle, run);
+    match is_changed {
+        true => cause.has_race_on_object(),
+        false => cause.may_be_race(),
+    }
+}
+
+/// Returns `true` if an execution has no order of accesses to thread-locals that is not known to be harmless from
+/// a real failure.
+pub(super) fn is_no_more_doubtful(run: &Run, real: &Run) -> bool {
+    let [own, known] = [run, real].map(|it| it.outcome.thread_locals);
+    !own.is_changed || (known.is_changed && [0, known.interleaving].contains(&own.interleaving))
 }
 
 /// Returns an execution like `moved`, if that passes once the workers have the test's thread-locals. It does not if the test

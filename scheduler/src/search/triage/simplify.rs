@@ -1,6 +1,6 @@
 //! The simplification of a failing schedule, to the few faults, switches and delays that it needs.
 
-use super::nearby;
+use super::{nearby, one_thread};
 use crate::faults::FAULTS_MAX;
 use crate::search::base::notes::LimitReached;
 use crate::search::base::token::Schedule;
@@ -171,6 +171,7 @@ fn fails_alike(
 ) -> bool {
     again.ending == run.ending
         && !oracle.has_only_moved(again)
+        && one_thread::is_no_more_doubtful(again, run)
         && again.harm() == run.harm()
         && again.has_cycle() == run.has_cycle()
         && again.outcome.seen.has(Seen::CLOCK_SKEW) == run.outcome.seen.has(Seen::CLOCK_SKEW)
