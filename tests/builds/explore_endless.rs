@@ -40,6 +40,19 @@ fn a_thread_that_spins_for_ever_fails_the_test_with_its_line() {
 }
 
 #[test]
+fn a_spin_that_counts_its_rounds_is_named_at_the_time_limit() {
+    let tests = "
+    #[test] fn counts() {
+        let (is_locked, mut n_rounds) = (AtomicBool::new(true), 0_u64);
+        while is_locked.swap(true, SeqCst) { n_rounds += 1 }
+        println!(\"{n_rounds}\");
+    }";
+    explore("counted-spin", tests, &["--time-limit=20s"])
+        .assert_exit(4, "ran out of time")
+        .assert_exit(4, "shorten the loop around src/lib.rs:");
+}
+
+#[test]
 fn a_test_without_threads_fails_if_it_spins_and_passes_if_it_is_only_long() {
     let tests = "
     #[test] fn locks_twice() {

@@ -60,7 +60,7 @@ impl Execution {
 
     /// Cuts a set-up that may spin for ever, as a thread does that takes a spin lock twice.
     #[cold]
-    pub(super) fn cut_stale_set_up(&mut self) {
+    pub(super) fn cut_stale_set_up(&mut self, me: usize) {
         let outcome = &mut self.shared.outcome;
         // An execution that is cut never cleans up in another program.
         if !self.shared.plan.doubts_set_up || outcome.seen.has(Seen::PROCESS) {
@@ -71,6 +71,7 @@ impl Execution {
             self.n_early_uses = Some(n_uses);
         } else if outcome.total_work() > STALE_WORK && self.n_early_uses == Some(n_uses) {
             (outcome.has_stale_set_up, outcome.is_cut) = (true, true);
+            self.sample_loop(me);
             self.stop(Stop::Steps);
         }
     }

@@ -379,7 +379,7 @@ impl Execution {
             match self.shared.outcome.set_up {
                 Some(_) => self.sample_loop(me),
                 None => {
-                    self.cut_stale_set_up();
+                    self.cut_stale_set_up(me);
                     self.limit_set_up_of_program();
                 }
             }

@@ -197,6 +197,9 @@ impl Search<'_> {
         coverage.has_datagram_socket |= run.outcome.has_datagram_socket;
         coverage.has_refused_ring |= run.outcome.has_refused_ring;
         coverage.has_rested |= run.outcome.rest != Rest::None;
+        if run.ending == Ending::Steps && run.outcome.rest == Rest::None {
+            coverage.calls_when_cut = run.outcome.busy_calls;
+        }
         coverage.foreign_start = coverage.foreign_start.max(run.outcome.foreign_start);
         coverage.copes_with_taken_port |=
             run.ending == Ending::Passed && run.outcome.seen.has(Seen::TAKEN_PORT);

@@ -56,7 +56,7 @@ impl Search<'_> {
         if leapt.ending != Ending::Passed {
             return Err(Halt::Failed(failed));
         }
-        self.coverage.long_loop = self.busy_lines(&failed);
+        self.coverage.long_loop = self.busy_lines(failed.outcome.busy_calls);
         let n_parts = PATIENT_WAIT_MAX_NS.div_ceil(failed.outcome.now_ns.max(1));
         let n_steps = failed.outcome.counted_steps().saturating_mul(n_parts);
         let needed = self.budget.needed_for(n_steps);

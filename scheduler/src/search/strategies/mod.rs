@@ -154,7 +154,12 @@ pub(super) fn search(oracle: Oracle<'_>) {
             search.passed_once(Note::PassedOnce(reason), SearchEnd::Sequential)
         }
         Err(Halt::OnlyChildrenRace) => search.passed_once(Note::OtherProcesses, SearchEnd::Sampled),
-        Err(Halt::OutOfTime) => search.cut_off(&TruncationReason::Time),
+        Err(Halt::OutOfTime) => {
+            if search.totals.n_complete == 0 {
+                search.coverage.long_loop = search.busy_lines(search.coverage.calls_when_cut);
+            }
+            search.cut_off(&TruncationReason::Time)
+        }
         Err(Halt::CutOff(reason)) => search.cut_off(&reason),
         Err(Halt::FailedAgain(run)) => {
             let output = search.oracle.runs.server.output();

@@ -10,6 +10,7 @@ use super::endless::End;
 use super::stages::NO_LIMIT_SHIFT;
 use super::verdict::TruncationReason;
 use super::{Halt, Search};
+use crate::busy_calls::BusyCalls;
 use crate::random::Random;
 use crate::search::base::notes::Listing;
 use crate::search::base::token::Schedule;
@@ -117,7 +118,9 @@ impl Search<'_> {
     /// Spends the budget on partial runs, and returns the reason why that is no pass.
     pub(super) fn search_partial_runs(&mut self, first: &Run) -> Result<TruncationReason, Halt> {
         let rest = first.outcome.rest;
-        self.coverage.long_loop = self.busy_lines(first).filter(|_| rest == Rest::None);
+        self.coverage.long_loop = self
+            .busy_lines(first.outcome.busy_calls)
+            .filter(|_| rest == Rest::None);
         let open_wait =
             Some(first.outcome.open_wait).filter(|call| *call != 0 && rest == Rest::None);
         self.coverage.open_wait = open_wait
@@ -270,7 +273,9 @@ impl Search<'_> {
             }
             if self.coverage.timed_loop.is_none() {
                 let n_steps = [outcome.n_steps, run.outcome.n_steps];
-                self.coverage.timed_loop = self.busy_lines(&run).map(|lines| (lines, n_steps));
+                self.coverage.timed_loop = self
+                    .busy_lines(run.outcome.busy_calls)
+                    .map(|lines| (lines, n_steps));
             }
             plan = self.draw_plan(first);
         }
@@ -282,9 +287,9 @@ impl Search<'_> {
     }
 
     /// Returns the lines of test code below which an execution has taken most of its steps.
-    pub(super) fn busy_lines(&mut self, run: &Run) -> Option<Listing> {
+    pub(super) fn busy_lines(&mut self, calls: BusyCalls) -> Option<Listing> {
         let mut places = Vec::new();
-        for call in run.outcome.busy_calls.busiest() {
+        for call in calls.busiest() {
             let place = self.oracle.runs.places.place(call);
             places.extend(place.filter(|place| !places.contains(place)));
         }

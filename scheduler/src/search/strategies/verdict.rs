@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::Search;
 use super::stress_loop::N_THOROUGH;
 use super::systematic::Searched;
-use crate::busy_calls::Computation;
+use crate::busy_calls::{BusyCalls, Computation};
 use crate::explore_result::{ExploreResult, SearchEnd};
 use crate::json::json;
 use crate::search::base::notes::{Listing, NONDETERMINISM, Note};
@@ -73,6 +73,8 @@ pub(super) struct Coverage {
     pub(super) plain_work: Option<u64>,
     /// The lines at which a test that is too long spends its steps.
     pub(super) long_loop: Option<Listing>,
+    /// The busiest calls of the last execution that was cut.
+    pub(super) calls_when_cut: BusyCalls,
     /// The line at which a test that has not ended waits all the while.
     pub(super) open_wait: Option<String>,
     /// `true` if no change is seen in that loop.
