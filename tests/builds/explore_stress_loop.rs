@@ -290,6 +290,38 @@ fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
 }
 
 #[test]
+fn no_loop_repeats_what_the_private_copy_cannot_undo() {
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let tests = format!(
+        r#"fn with_date(work: fn()) {{ std::time::SystemTime::now(); beside(work) }}
+        #[test] fn connects() {{ with_date(|| if is_plain() {{ std::net::TcpStream::connect("{}").unwrap(); }}) }}
+        #[test] fn starts() {{ with_date(|| if is_plain() {{ std::process::Command::new("true").status().unwrap(); }}) }}
+        #[test] fn pipes() {{ with_date(|| drop(std::fs::File::options().read(true).write(true).open("pipe").unwrap())) }}
+        #[test] fn serves_itself() {{ with_date(|| {{
+            let own = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+            std::net::TcpStream::connect(own.local_addr().unwrap()).unwrap();
+        }}) }}"#,
+        server.local_addr().unwrap()
+    );
+    let package = package("outside", &tests);
+    let made = std::process::Command::new("mkfifo")
+        .arg(package.0.join("pipe"))
+        .status();
+    assert!(made.unwrap().success());
+    let run = explore(&package, &["--pairs=0", "--format=json"]);
+    let lines = run
+        .out
+        .lines()
+        .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
+    let counts = std::collections::BTreeMap::from_iter(lines.filter_map(|line| {
+        let (_, test) = line["name"].as_str()?.rsplit_once("::")?;
+        Some((test.to_owned(), line["plain_runs"].as_u64()?))
+    }));
+    let counts = ["connects", "starts", "pipes", "serves_itself"].map(|test| counts[test]);
+    assert_eq!(counts, [1, 1, 0, 10]);
+}
+
+#[test]
 fn a_timeout_that_comes_back_alone_is_not_green() {
     let tests = r#"
     #[test] fn times_out() {

@@ -375,6 +375,7 @@ fn a_test_that_needs_its_thread_is_explored_on_it() {
         "thread_local_in_the_order_of_an_atomic",
         "thread_local_updated_around_a_lock",
         "thread_local_without_a_safe_cell",
+        "thread_local_read_by_the_winner",
     ] {
         SEARCH.assert_exit(
             1,

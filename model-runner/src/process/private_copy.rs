@@ -269,6 +269,12 @@ impl PrivateCopy {
         self.folder.path(Part::Server).exists()
     }
 
+    /// Returns `true` if a run without the scheduler has ended, and may have had effects that no copy undoes.
+    pub(crate) fn has_reached_outside(&self) -> bool {
+        await_users(&self.folder);
+        self.folder.path(Part::Outside).exists()
+    }
+
     /// Like [`PrivateCopy::has_changes`], but not for a file that has got the content that it had.
     pub(crate) fn differs(&self) -> bool {
         await_users(&self.folder);

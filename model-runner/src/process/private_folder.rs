@@ -39,6 +39,8 @@ pub(crate) enum Part {
     Stopped,
     /// An empty file, if that reason is a server.
     Server,
+    /// An empty file, if such a run has started a program, or has reached a server or a named pipe.
+    Outside,
     /// The reason why a failure of such a run may be due to the copy.
     Doubt,
     /// An [`Expected`]: for each file its inode or `-`, a space, its path and a null byte.
@@ -147,6 +149,7 @@ impl Part {
             Part::Store => "store",
             Part::Stopped => "stopped",
             Part::Server => "server",
+            Part::Outside => "outside",
             Part::Output => "output",
             Part::Unkept => "unkept",
             Part::Doubt => "doubt",

@@ -89,6 +89,8 @@ pub(crate) struct StressLoop {
     pub(crate) put_aside: Vec<Failure>,
     /// The reason why a further run has given no result.
     pub(crate) obstacle: Option<String>,
+    /// `true` if no further run may follow, because nothing undoes the effects of the last.
+    pub(crate) is_unsafe: bool,
 }
 
 impl StressLoop {

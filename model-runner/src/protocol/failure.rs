@@ -62,7 +62,7 @@ pub struct Failure {
     pub further: Vec<FurtherFailure>,
     /// A hash of each failing statement, if the search was told of accepted failures.
     pub fingerprints: Vec<u32>,
-    /// A hash of each update that a race interrupts behind the accepted failures, unless that is accepted too.
+    /// A hash of each function that a race interrupts behind the accepted failures, unless that is accepted too.
     pub races: Vec<u32>,
     /// The first lines of each panic, for a failure without a schedule.
     pub printed_panics: String,

@@ -281,24 +281,36 @@ impl<'a> PlainRuns<'a> {
             memory_bytes: self.options.memory_bytes,
             ..LIST_LIMITS
         };
-        let (ended, doubt) = run_unscheduled(test, command, limits)?;
+        let Unscheduled { ended, doubt, .. } = run_unscheduled(test, command, limits)?;
         self.doubt.replace(doubt);
         Ok(ended)
     }
 }
 
-/// Runs a command of a test's binary without the scheduler, on a private copy. Also returns the reason why the result means
-/// nothing, if that is the copy.
+/// An ended run without the scheduler.
+pub(super) struct Unscheduled {
+    pub(super) ended: Ended,
+    /// The reason why the result means nothing, if that is the copy.
+    pub(super) doubt: Option<String>,
+    /// `true` if it has started a program or reached a server.
+    pub(super) has_reached_outside: bool,
+}
+
+/// Runs a command of a test's binary without the scheduler, on a private copy.
 pub(super) fn run_unscheduled(
     test: &FoundModel,
     mut command: Command,
     limits: Limits,
-) -> io::Result<(Ended, Option<String>)> {
+) -> io::Result<Unscheduled> {
     command.env("RUST_BACKTRACE", "0");
     let copy = without_scheduler(&test.binary, &mut command)?;
     let ended = child::run_as_group(&mut command, limits);
     let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
-    Ok((ended, copy.finish(has_passed).err()))
+    Ok(Unscheduled {
+        ended,
+        has_reached_outside: copy.has_reached_outside(),
+        doubt: copy.finish(has_passed).err(),
+    })
 }
 
 /// Returns whether a test has passed, if libtest's output has its result. A logger may write between the

@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use super::accepted::{before, entries_for_plain_runs, fingerprints};
-use super::plain::{PlainRuns, run_unscheduled};
+use super::plain::{PlainRuns, Unscheduled, run_unscheduled};
 use super::{Job, RunOptions, run_confirmed, start};
 use crate::discover::FoundModel;
 use crate::process::child::{Ended, Limits, Stop, Termination};
@@ -125,6 +125,9 @@ pub(super) fn follow_search(job: &Job<'_>, run: &mut ModelRun, options: &RunOpti
         let text = format!(
             "the stress loop was cut short, because a run without the scheduler gave no result: {reason}"
         );
+        run.notes.push(Note::about("cut-loop", text));
+    } else if done.is_unsafe && done.failure.is_none() {
+        let text = "the stress loop was cut short, because a run without the scheduler has started a program or reached a server";
         run.notes.push(Note::about("cut-loop", text));
     }
 }
@@ -407,6 +410,7 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
     while done.n_runs < extent.n_runs
         && (done.failure.as_ref()).is_none_or(|it| done.n_runs < it.execution + extent.n_further)
         && began.elapsed() + done.duration < time
+        && !done.is_unsafe
         && !is_interrupted()
     {
         let limits = Limits {
@@ -420,8 +424,14 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         let mut command = test.command();
         command.env(FALLBACK_VARIABLE, "1");
         let ended = match run_unscheduled(test, command, limits) {
-            Ok((ended, None)) => ended,
-            Ok((_, Some(reason))) => {
+            Ok(run @ Unscheduled { doubt: None, .. }) => {
+                done.is_unsafe = run.has_reached_outside && done.n_runs + 1 < extent.n_runs;
+                run.ended
+            }
+            Ok(Unscheduled {
+                doubt: Some(reason),
+                ..
+            }) => {
                 return StressLoop {
                     obstacle: Some(reason),
                     ..done

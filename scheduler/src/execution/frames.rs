@@ -272,9 +272,7 @@ impl Execution {
         }
         let class = *self.symbols.class(address);
         let is_coarse = self.shared.plan.granularity.is_coarse();
-        let is_before_access = matches!(class.purpose, Purpose::Cell | Purpose::ThreadLocal)
-            && self.is_sharing()
-            && self.reach_access(me, class.purpose, caller);
+        let is_before_access = self.is_sharing() && self.follow_thread_locals(me, &class, caller);
         let then = match self.threads[me].frames.last() {
             Some(parent) if parent.is_muted && class.can_be_muted() => Then::GoOn,
             Some(parent) if is_coarse && parent.includes(&class) => Then::GoOn,

@@ -8,7 +8,7 @@
 use super::Execution;
 use super::locks::LockContext;
 use super::threads::Pause;
-use crate::class::Purpose;
+use crate::class::{Class, Owner, Purpose};
 use crate::random::mix;
 use crate::shared::Stop;
 use crate::sys::ThreadLocals;
@@ -29,8 +29,10 @@ struct Party {
     poll: Poll,
     /// A hash of the poll's accesses to cells, or 0 before the first.
     accesses: u64,
-    /// `true` if the poll has called a cell, so that `accesses` may account for its changes.
-    uses_cells: bool,
+    /// The digest of the values when `with` has lent one to a closure, until the next call of a cell.
+    lent_digest: Option<u64>,
+    /// `true` if the poll has changed a value without such a call, as through an `UnsafeCell`.
+    has_unseen_access: bool,
     /// The call of an access that takes place once the thread has its turn again.
     due_access: Option<usize>,
     /// The number of the thread's operations at its last access, or at the start of the poll.
@@ -90,13 +92,18 @@ impl Execution {
             let waits_for_lock = self.top(me).context != LockContext::None;
             if party_idx == 0 && pause == Pause::Blocks && !waits_for_lock {
                 let test = &mut self.sharing.parties[0];
-                (test.poll, test.accesses, test.uses_cells) = (Poll::NotBegun, 0, false);
+                (test.poll, test.accesses) = (Poll::NotBegun, 0);
+                (test.lent_digest, test.has_unseen_access) = (None, false);
             }
         }
         let Some(next_idx) = self.party_idx(next) else {
             return;
         };
         self.move_values_to(next_idx);
+        // The others' changes are not this party's.
+        if let Some(lent) = &mut self.sharing.parties[next_idx].lent_digest {
+            *lent = self.sharing.holder.map_or(0, |(_, digest)| digest);
+        }
         self.make_due_access(next_idx);
 
         let parties = &mut self.sharing.parties;
@@ -111,20 +118,35 @@ impl Execution {
         }
     }
 
-    /// Notes a call of a cell or a thread-local. Returns `true` if the thread must first let others run, so that an explanation
-    /// can tell the access from the operation before it.
+    /// Notes a call that may use a thread-local. Returns `true` if the thread must first let others run, so that an
+    /// explanation can tell the access from the operation before it.
     #[cold]
-    pub(super) fn reach_access(&mut self, me: usize, purpose: Purpose, caller: usize) -> bool {
+    pub(super) fn follow_thread_locals(
+        &mut self,
+        me: usize,
+        callee: &Class,
+        caller: usize,
+    ) -> bool {
         let frame = *self.top(me);
         let Some(party_idx) = (self.party_idx(me)).filter(|_| frame.is_user || frame.is_logging)
         else {
             return false;
         };
+        if !matches!(callee.purpose, Purpose::Cell | Purpose::ThreadLocal) {
+            if callee.owner == Owner::User && frame.purpose == Purpose::ThreadLocal {
+                self.sharing.parties[party_idx].lent_digest = self.held_digest();
+            }
+            return false;
+        }
+        // A thread-local also has a cell of its own, for its state.
+        if frame.is_owned {
+            self.check_lent_values(party_idx);
+            self.sharing.parties[party_idx].lent_digest = None;
+        }
+
         let n_operations = self.threads[me].n_operations;
         let party = &mut self.sharing.parties[party_idx];
         party.due_access = Some(caller);
-        // A thread-local has a cell of its own for its state.
-        party.uses_cells |= purpose == Purpose::Cell && (frame.is_owned || frame.is_logging);
         let switches = party.n_operations != n_operations
             && frame.is_user
             && frame.context == LockContext::None;
@@ -133,6 +155,17 @@ impl Execution {
             self.make_due_access(party_idx);
         }
         switches
+    }
+
+    fn check_lent_values(&mut self, party_idx: usize) {
+        let lent = self.sharing.parties[party_idx].lent_digest;
+        if lent.is_some() && lent != self.held_digest() {
+            self.sharing.parties[party_idx].has_unseen_access = true;
+        }
+    }
+
+    fn held_digest(&self) -> Option<u64> {
+        self.sharing.holder.map(|(block, _)| self.digest(block))
     }
 
     fn make_due_access(&mut self, party_idx: usize) {
@@ -156,7 +189,8 @@ impl Execution {
             block,
             poll,
             accesses: 0,
-            uses_cells: false,
+            lent_digest: None,
+            has_unseen_access: false,
             due_access: None,
             n_operations: self.threads[thread].n_operations,
         });
@@ -171,14 +205,15 @@ impl Execution {
         (self.party_idx(thread)).is_some_and(|idx| self.sharing.parties[idx].poll == Poll::NotBegun)
     }
 
-    /// Notes whether the party that has just run has changed a value beside another poll.
+    /// Notes whether the party that has just run has changed a value beside another poll. Ends the execution if the
+    /// order of its accesses is unknown.
     fn check_values(&mut self, party_idx: usize) {
+        self.check_lent_values(party_idx);
         if self.sharing.parties[party_idx].poll == Poll::Overlapping
             && (self.sharing.holder).is_some_and(|(block, hash)| self.digest(block) != hash)
         {
             self.shared.outcome.thread_locals.is_changed = true;
-            // No call shows the accesses to an `UnsafeCell`.
-            if !self.sharing.parties[party_idx].uses_cells {
+            if self.sharing.parties[party_idx].has_unseen_access {
                 self.stop(Stop::NeedsCurrentThread);
             }
         }

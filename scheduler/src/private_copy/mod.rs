@@ -78,6 +78,8 @@ pub(crate) struct PrivateCopy {
     socket_names: HashMap<PathBuf, PathBuf>,
     /// `true` if this execution has used a socket or pipe of the user's, at whose other end is a program.
     uses_server: bool,
+    /// `true` if it has started a program.
+    has_started_program: bool,
     /// The servers, if the test may not use them.
     closed_servers: Option<Servers>,
     server_use: ServerUse,
@@ -223,6 +225,7 @@ impl PrivateCopy {
             socket_names: HashMap::new(),
             uses: None,
             uses_server: false,
+            has_started_program: false,
             can_start_again,
             stale_files: Vec::new(),
             saved: HashMap::new(),
@@ -238,6 +241,7 @@ impl PrivateCopy {
         self.locked.clear();
         self.socket_names.clear();
         self.uses_server = false;
+        self.has_started_program = false;
         self.shortcuts.has_changes = false;
         self.shortcuts.own_names.clear();
         self.shortcuts.is_exposed = false;

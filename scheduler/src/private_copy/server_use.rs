@@ -134,6 +134,11 @@ impl PrivateCopy {
             || (!self.server_use.peers.is_empty() && self.uses_open_server())
     }
 
+    /// Returns `true` if the execution may have had effects that no copy undoes: through a program, a server or a named pipe.
+    pub(crate) fn has_reached_outside(&mut self) -> bool {
+        self.has_started_program || self.may_hold_data()
+    }
+
     /// Keeps the files of an ended execution that may be in no other place.
     ///
     /// # Errors

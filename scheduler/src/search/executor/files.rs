@@ -69,6 +69,7 @@ impl Runs<'_> {
                 self.look_at_changes(copy, has_passed);
                 self.has_passed |= has_passed;
             }
+            self.has_used_server |= copy.uses_server();
             copy.reset();
             if needs_others {
                 copy.stop_remembering();

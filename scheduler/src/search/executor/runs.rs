@@ -57,6 +57,8 @@ pub(crate) struct Runs<'a> {
     last_progress: Instant,
     /// `true` once any execution has passed.
     pub(super) has_passed: bool,
+    /// `true` once one has used a socket or named pipe of the user's.
+    pub(crate) has_used_server: bool,
     /// `true` once one has failed, unless that was the scheduler's doing.
     pub(crate) has_failed: bool,
     pub(super) changing: Changing,
@@ -85,6 +87,7 @@ impl<'a> Runs<'a> {
             shared_set_up: None,
             last_progress: started,
             has_passed: false,
+            has_used_server: false,
             has_failed: false,
             changing: Changing::of(settings),
             knows_thread_locals: false,

@@ -112,12 +112,12 @@ impl Cause {
         race.is_some_and(|it| it.location.is_some())
     }
 
-    /// Returns the second end of the update that the race interrupts, in the function that has both ends.
-    pub(crate) fn end_of_interrupted_update(&self) -> Option<&Frame> {
+    /// Returns the function that has both ends of the update which the race interrupts.
+    pub(crate) fn interrupted_function(&self) -> Option<&str> {
         let Explanation { trace, race, .. } = self.explanation.as_ref()?;
         let race = race.filter(|race| interruption::splits_one_operation(trace, race))?;
         let (first, late) = (&trace.steps[race.first_end?], &trace.steps[race.late]);
-        interruption::parting_frames(first, late).map(|(_, second)| second)
+        interruption::parting_frames(first, late).map(|(frame, _)| frame.function.as_str())
     }
 
     /// Returns the note for a failure that tokio's own order of tasks does not have.

@@ -98,6 +98,7 @@ impl Search<'_> {
         // Nothing undoes what a test tells another process, and a server never ends.
         let is_harmless = !coverage.seen.has(Seen::PROCESS)
             && !coverage.has_datagram_socket
+            && !self.oracle.runs.has_used_server
             && !coverage.has_rested;
         is_harmless && self.budget.n_executions.is_none()
     }

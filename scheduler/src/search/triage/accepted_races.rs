@@ -1,12 +1,11 @@
 //! The races behind a test's accepted failures.
 //!
-//! One assertion can fail for several bugs, so `--accept` also lists the updates that a race interrupts, and a later search
+//! One assertion can fail for several bugs, so `--accept` also lists the functions whose updates a race interrupts, and a later search
 //! fails for a new one. Naming a race takes many executions. So only a few failures are examined: those that preempt
 //! a call which no simpler one does, and those with a message of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::failure_text::bare_statement;
 use crate::hash::hash_of;
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::Run;
@@ -31,7 +30,7 @@ struct Suspect {
     preempted_calls: u128,
 }
 
-/// An interrupted update, with an execution that fails for it.
+/// A function with an interrupted update, with an execution that fails for it.
 pub(crate) struct Race {
     pub(crate) fingerprint: u32,
     pub(crate) run: Run,
@@ -108,9 +107,7 @@ impl Suspects {
 fn race_of(oracle: &mut Oracle<'_>, schedule: &Schedule) -> Option<Race> {
     let run = oracle.run(schedule)?;
     let cause = Cause::find(oracle, &run);
-    let end = cause.end_of_interrupted_update()?;
-    let source = oracle.runs.places.source(&end.file);
-    let statement = source.and_then(|source| bare_statement(&source, end.line as usize));
-    let fingerprint = hash_of(0, statement.as_ref().unwrap_or(&end.function));
+    // Which statements of a function race varies with the schedule.
+    let fingerprint = hash_of(0, cause.interrupted_function()?);
     Some(Race { fingerprint, run })
 }

@@ -3,7 +3,7 @@
 //! while its workers share its thread-locals, even in the same assertion.
 //!
 //! If polls have used those in turns, as no single thread can, that order may be the cause. It is not if another
-//! execution has the same order and passes.
+//! execution has the same order and passes, and the race interrupts an update.
 
 use std::collections::BTreeSet;
 
@@ -158,8 +158,18 @@ fn other_failure(
     Ok(None)
 }
 
-/// A failure that has no race, and whether its workers have shared the thread-locals and changed them.
-type Examined = (FineOutline, bool, bool);
+/// What shows that a failure is due to a race.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Proof {
+    /// No thread-local has changed during an overlap, so a search for the race may even be cut.
+    Suspicion,
+    RaceOnObject,
+    /// A harmless order of two steps may only decide whether the turns at a thread-local show.
+    InterruptedUpdate,
+}
+
+/// A failure that lacks its proof, and whether its workers have shared the thread-locals.
+type Examined = (FineOutline, Proof, bool);
 
 fn is_new_race(
     oracle: &mut Oracle<'_>,
@@ -167,16 +177,22 @@ fn is_new_race(
     outline: FineOutline,
     examined: &mut Vec<Examined>,
 ) -> bool {
-    let is_changed = run.outcome.thread_locals.is_changed;
-    let key = (outline, run.schedule.plan.shares_thread_locals, is_changed);
+    let thread_locals = run.outcome.thread_locals;
+    let proof = match thread_locals.doubtful_order() {
+        Some(_) => Proof::InterruptedUpdate,
+        None if thread_locals.is_changed => Proof::RaceOnObject,
+        None => Proof::Suspicion,
+    };
+    let key = (outline, proof, run.schedule.plan.shares_thread_locals);
     if examined.contains(&key) {
         return false;
     }
     examined.push(key);
     let cause = Cause::find(oracle, run);
-    match is_changed {
-        true => cause.has_race_on_object(),
-        false => cause.may_be_race(),
+    match proof {
+        Proof::Suspicion => cause.may_be_race(),
+        Proof::RaceOnObject => cause.has_race_on_object(),
+        Proof::InterruptedUpdate => cause.interrupted_function().is_some(),
     }
 }
 
