@@ -27,7 +27,7 @@ impl io::Write for Buffer {
 }
 fn beside(work: impl Fn() + Sync) { thread::scope(|scope| { scope.spawn(&work); work() }) }
 
-#[test] fn logs_a_lot() { beside(|| (0..100).for_each(|n| env_logger::write(&n, &mut io::sink()))) }
+#[test] fn logs_a_lot() { beside(|| (0..300).for_each(|n| env_logger::write(&n, &mut io::sink()))) }
 #[test] fn logs_under_its_lock() {
     let stock = Stock::default();
     beside(|| { let _held = stock.0.lock(); env_logger::write(&stock, &mut Vec::new()) });

@@ -23,7 +23,9 @@ pub(crate) struct Record {
     pub(crate) seeks_cycle: bool,
     /// `true` if the test is so long that its limit on steps was raised.
     pub(crate) is_long: bool,
-    /// The number of steps of the longest execution that has passed.
+    /// `true` if any execution has passed.
+    pub(crate) has_pass: bool,
+    /// The number of steps of the longest pass in which loggers have taken steps just if they do in this execution.
     pub(crate) longest: Option<u64>,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(crate) copes_with_taken_port: bool,
@@ -51,9 +53,8 @@ pub(crate) fn judge(record: &Record) -> Judgement {
         .longest
         .is_some_and(|longest| longest * LIVELOCK_FACTOR <= record.n_steps);
     // Among hundreds of random ports, one belongs to another program.
-    let is_unlucky = record.seen.has(Seen::TAKEN_PORT)
-        && record.longest.is_some()
-        && !record.copes_with_taken_port;
+    let is_unlucky =
+        record.seen.has(Seen::TAKEN_PORT) && record.has_pass && !record.copes_with_taken_port;
     match record.ending {
         Ending::Passed => Judgement::Complete,
         Ending::NeedsCurrentThread => Judgement::NeedsCurrentThread,
@@ -89,6 +90,7 @@ mod tests {
         is_late: false,
         seeks_cycle: false,
         is_long: false,
+        has_pass: true,
         longest: Some(100),
         copes_with_taken_port: false,
     };
@@ -146,7 +148,7 @@ mod tests {
         assert_eq!(judge(&record), Truncated);
         assert_eq!(
             judge(&Record {
-                longest: None,
+                has_pass: false,
                 ..record
             }),
             Failed

@@ -213,6 +213,16 @@ impl Search<'_> {
     }
 
     fn act_on(&mut self, plan: &Plan, run: Run) -> Result<Run, Halt> {
+        self.has_logger |= run.outcome.has_muted;
+        let has_pass = self.longest.or(self.longest_with_logger).is_some();
+        let longest = match self.has_logger && !plan.mutes_loggers {
+            true => &mut self.longest_with_logger,
+            false => &mut self.longest,
+        };
+        let known = *longest;
+        if run.ending == Ending::Passed {
+            *longest = known.max(Some(run.outcome.n_steps));
+        }
         let record = Record {
             ending: run.ending,
             seen: run.outcome.seen,
@@ -223,14 +233,12 @@ impl Search<'_> {
             is_late: self.is_late(&run),
             seeks_cycle: is_holding(plan),
             is_long: plan.limit_shift > 0,
-            longest: self.longest,
+            has_pass,
+            longest: known,
             copes_with_taken_port: self.coverage.copes_with_taken_port,
         };
         match judge(&record) {
-            Judgement::Complete => {
-                self.totals.n_complete += 1;
-                self.longest = self.longest.max(Some(run.outcome.n_steps));
-            }
+            Judgement::Complete => self.totals.n_complete += 1,
             Judgement::Truncated => self.totals.n_truncated += 1,
             Judgement::Failed => {
                 self.oracle.runs.has_failed = true;

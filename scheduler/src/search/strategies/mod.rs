@@ -78,6 +78,10 @@ struct Search<'a> {
     n_choices: [u64; Granularity::COUNT],
     /// The number of steps of the longest execution that ended.
     longest: Option<u64>,
+    /// The same among those in which a logger takes steps, which may be hundreds of times as many.
+    longest_with_logger: Option<u64>,
+    /// `true` once an execution has muted a logger.
+    has_logger: bool,
     budget: Budget,
     /// The stage whose budget is checked before each execution, if any is.
     stage: Option<Stage>,
@@ -121,6 +125,8 @@ pub(super) fn search(oracle: Oracle<'_>) {
         is_parallel: !settings.keeps_runtime,
         n_choices: [0; Granularity::COUNT],
         longest: None,
+        longest_with_logger: None,
+        has_logger: false,
         budget: Budget::new(&settings.search),
         stage: None,
         sweep: Sweep::default(),
