@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #25466fbb", "races #d460066a"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb", "races #85379ac1"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
