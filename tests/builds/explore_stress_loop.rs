@@ -65,6 +65,9 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
             1,
             "test fails_once ... not explored (it failed once without the scheduler",
         );
+    // The launcher of the ordinary build is no program that the test has started.
+    let (_, rest) = run.out.split_once("and then passed ").unwrap();
+    assert!(!rest.starts_with("1 "), "{}", run.out);
     assert_eq!(package.read("data"), "mine");
 
     package.write("interlock.toml", "stress-loop = false");

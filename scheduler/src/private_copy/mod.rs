@@ -78,8 +78,8 @@ pub(crate) struct PrivateCopy {
     socket_names: HashMap<PathBuf, PathBuf>,
     /// `true` if this execution has used a socket or pipe of the user's, at whose other end is a program.
     uses_server: bool,
-    /// `true` if it has started a program.
-    has_started_program: bool,
+    /// Its processes that have replaced themselves by a program.
+    executing: BTreeSet<i32>,
     /// The servers, if the test may not use them.
     closed_servers: Option<Servers>,
     server_use: ServerUse,
@@ -225,7 +225,7 @@ impl PrivateCopy {
             socket_names: HashMap::new(),
             uses: None,
             uses_server: false,
-            has_started_program: false,
+            executing: BTreeSet::new(),
             can_start_again,
             stale_files: Vec::new(),
             saved: HashMap::new(),
@@ -241,7 +241,7 @@ impl PrivateCopy {
         self.locked.clear();
         self.socket_names.clear();
         self.uses_server = false;
-        self.has_started_program = false;
+        self.executing.clear();
         self.shortcuts.has_changes = false;
         self.shortcuts.own_names.clear();
         self.shortcuts.is_exposed = false;

@@ -32,7 +32,9 @@ impl PrivateCopy {
         accesses: &[Access<'_>],
     ) -> Result<Vec<Option<PathBuf>>> {
         self.processes.insert(process);
-        self.has_started_program |= accesses.iter().any(|it| it.intent == Intent::Execute);
+        if accesses.iter().any(|it| it.intent == Intent::Execute) {
+            self.executing.insert(process);
+        }
         if self.request.keeping == Keeping::AtOnce {
             let unchanged = |access: &Access<'_>| self.save_before(process, *access).map(|()| None);
             return accesses.iter().map(unchanged).collect();

@@ -135,8 +135,9 @@ impl PrivateCopy {
     }
 
     /// Returns `true` if the execution may have had effects that no copy undoes: through a program, a server or a named pipe.
-    pub(crate) fn has_reached_outside(&mut self) -> bool {
-        self.has_started_program || self.may_hold_data()
+    pub(crate) fn has_reached_outside(&mut self, test: i32) -> bool {
+        // In an ordinary build, the test's own process begins as a launcher.
+        self.executing.iter().any(|process| *process != test) || self.may_hold_data()
     }
 
     /// Keeps the files of an ended execution that may be in no other place.

@@ -10,7 +10,7 @@ use super::supervisor::Supervisor;
 use super::{MAILBOX, spawn};
 use crate::explore_request::FALLBACK_VARIABLE;
 use crate::json::json;
-use crate::private_copy::{Obstacle, PrivateCopy, Scope, Stop, texts, write_back};
+use crate::private_copy::{Obstacle, Scope, Stop, texts, write_back};
 use crate::private_folder::{Keeping, Part, PrivateFolder};
 use crate::sys::exit;
 use crate::sys::footprint::c;
@@ -109,7 +109,7 @@ fn supervise(
             } else {
                 // The runner knows whether the run has failed.
                 let doubt = supervisor.doubt().map(str::to_owned);
-                if supervisor.with_copy(PrivateCopy::has_reached_outside) {
+                if supervisor.with_copy(|copy| copy.has_reached_outside(test)) {
                     let _ = std::fs::write(folder.path(Part::Outside), "");
                 }
                 let stop = supervisor.end_execution(std::env::var_os(FALLBACK_VARIABLE).is_some());
