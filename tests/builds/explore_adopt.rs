@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #25466fbb", "races #85379ac1"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb", "races #1a1cf1ed", "races #a5a3e8d8"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -211,13 +211,67 @@ fn an_accepted_race_hides_no_other_in_its_assertion() {
         .assert_exit(1, "between `paid.load(SeqCst)`")
         .assert_exit(1, "but now it races in another place");
     explore(&["--accept"]).assert_exit(0, "1 accepted");
-    assert_eq!(scratch.read(ACCEPTED).matches("races #").count(), 2);
     explore(&["--seed=2"]).assert_exit(0, "1 accepted");
 
     // An older file lists no race.
     let (without_race, _) = with_one_race.split_once(", \"races").unwrap();
     scratch.write(ACCEPTED, format!("{without_race}]\n"));
     explore(&[]).assert_exit(0, "1 accepted");
+}
+
+/// The first lost update is there from the start.
+const SERVER: &str = r#"
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+#[derive(Default)] struct Server { hits: AtomicU32, paid: AtomicU32, price: AtomicU32 }
+impl Server {
+    fn serve(&self) {
+        let hits = self.hits.load(SeqCst);
+        self.hits.store(hits + 1, SeqCst);
+        self.paid.fetch_add(1, SeqCst);
+    }
+    fn set_price(&self) { self.price.store(1, SeqCst) }
+    fn has_price(&self) -> bool { self.price.load(SeqCst) == 1 }
+}
+#[test] fn totals() {
+    let server = Server::default();
+    server.set_price();
+    let has_price = std::thread::scope(|scope| {
+        let other = scope.spawn(|| { server.serve(); server.has_price() });
+        server.serve();
+        other.join().unwrap()
+    });
+    assert!(has_price && server.hits.into_inner() + server.paid.into_inner() == 4);
+}
+"#;
+
+#[test]
+fn an_accepted_race_survives_an_edit_of_its_function_but_hides_no_new_one() {
+    let scratch = Scratch::with_warm_target("explore-accept-edited-race");
+    let explore = |source: &str, more: &[&str]| {
+        let _ = std::fs::remove_file(scratch.0.join(REGRESSIONS));
+        scratch.package(source);
+        scratch.run(&[&["test", "--explore"], more].concat())
+    };
+    let edited = |old: &str, new: &str| SERVER.replace(old, new);
+    let payment = "self.paid.fetch_add(1, SeqCst);";
+    let lost_payment = edited(
+        payment,
+        "self.paid.store(self.paid.load(SeqCst) + 1, SeqCst);",
+    );
+    explore(SERVER, &["--accept"]).assert_exit(0, "1 accepted");
+    let logged = edited(payment, &format!("println!(\"paying\");\n{payment}"));
+    explore(&logged, &["--seed=1"]).assert_exit(0, "accepted (fails)");
+    explore(&logged, &["--steps=30000"]).assert_exit(0, "not traced to a race)");
+
+    explore(&lost_payment, &[]).assert_exit(1, "between `self.paid.load(SeqCst)`");
+    // This race interrupts no update.
+    let late_price = edited("    server.set_price();\n", "").replace(
+        "        server.serve();",
+        "server.set_price(); server.serve();",
+    );
+    explore(&late_price, &[]).assert_exit(1, "but now it races in another place");
+    explore(&late_price, &["--accept"]).assert_exit(0, "1 accepted");
+    explore(&late_price, &["--seed=2"]).assert_exit(0, "accepted (fails)");
 }
 
 #[test]

@@ -11,7 +11,7 @@ pub enum FailureClass {
     Hangs,
     /// Death by a signal.
     Crashes,
-    /// A race that interrupts an update, and so causes a failure of another class.
+    /// A race that causes a failure of another class.
     Races,
 }
 

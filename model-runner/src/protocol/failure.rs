@@ -62,8 +62,10 @@ pub struct Failure {
     pub further: Vec<FurtherFailure>,
     /// A hash of each failing statement, if the search was told of accepted failures.
     pub fingerprints: Vec<u32>,
-    /// A hash of each function that a race interrupts behind the accepted failures, unless that is accepted too.
+    /// The fingerprints of the races behind the accepted failures, unless those are accepted too.
     pub races: Vec<u32>,
+    /// The number of accepted failures that may hide a new race, since the search has not found theirs.
+    pub n_untraced: u32,
     /// The first lines of each panic, for a failure without a schedule.
     pub printed_panics: String,
     /// Whether the rest of the search has passed, if that has gone on after each failure.

@@ -121,10 +121,7 @@ pub(crate) fn statement(source: &str, line: usize) -> Option<String> {
 /// Returns the statement at a line without its comments, after its function's name and the number of its twins before it
 /// there.
 pub(crate) fn bare_statement(source: &str, line: usize) -> Option<String> {
-    let is_code = |text: &&str| !text.trim_start().starts_with("//");
-    let line = source.lines().take(line).filter(is_code).count();
-    let code = source.lines().filter(is_code);
-    let code = Vec::from_iter(code.map(|text| text.split(" //").next().unwrap_or(text).trim()));
+    let (code, line) = without_comments(source, line);
     let source = code.join("\n");
     let own = statement(&source, line)?;
 
@@ -138,7 +135,17 @@ pub(crate) fn bare_statement(source: &str, line: usize) -> Option<String> {
     Some(format!("{name} {n_twins} {own}"))
 }
 
-fn function_name(line: &str) -> Option<&str> {
+/// Returns the lines of code, and the number that a line has among them.
+pub(crate) fn without_comments(source: &str, line: usize) -> (Vec<&str>, usize) {
+    let is_code = |text: &&str| !text.trim_start().starts_with("//");
+    let line = source.lines().take(line).filter(is_code).count();
+    let code = source.lines().filter(is_code);
+    let code = code.map(|text| text.split(" //").next().unwrap_or(text).trim());
+    (code.collect(), line)
+}
+
+/// Returns the name of the function that begins in a line.
+pub(crate) fn function_name(line: &str) -> Option<&str> {
     let mut words = line.split([' ', '(', '<']).skip_while(|word| *word != "fn");
     words.nth(1).filter(|_| line.contains("fn "))
 }

@@ -137,8 +137,13 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
     format!(" ({})", visible_line(&text))
 }
 
-/// Returns the things that the search of a passing test has not varied, each with its topic and its words.
+/// Returns the things that the search of a passing or accepted test has left out, each with its topic and its words.
 pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String)> {
+    let n_untraced = (test.result.run.failure.as_ref()).map_or(0, |it| it.n_untraced as usize);
+    if test.is_accepted && n_untraced > 0 {
+        let failures = counted(n_untraced, "failure");
+        return vec![("untraced", format!(", {failures} not traced to a race"))];
+    }
     if !test.result.has_passed() {
         return Vec::new();
     }

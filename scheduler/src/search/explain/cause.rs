@@ -1,7 +1,7 @@
 //! The examination of a failed execution: it is traced and explained, and the result becomes a story and notes.
 //! A story has facts only; `reports` has the words.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::divergence::Nearest;
 use super::explanation::Explanation;
@@ -112,12 +112,19 @@ impl Cause {
         race.is_some_and(|it| it.location.is_some())
     }
 
-    /// Returns the function that has both ends of the update which the race interrupts.
-    pub(crate) fn interrupted_function(&self) -> Option<&str> {
+    /// Returns the calls in which somebody was when another took over, if the execution is traced.
+    pub(crate) fn interrupted_calls(&self) -> Option<BTreeSet<&Frame>> {
+        let pairs = self.explanation.as_ref()?.trace.steps.windows(2);
+        let switches = pairs.filter(|pair| pair[0].participant != pair[1].participant);
+        Some(switches.flat_map(|pair| pair[0].stack.iter()).collect())
+    }
+
+    /// Returns the ends of the update that the race interrupts, in the function that has both.
+    pub(crate) fn interrupted_update(&self) -> Option<[&Frame; 2]> {
         let Explanation { trace, race, .. } = self.explanation.as_ref()?;
         let race = race.filter(|race| interruption::splits_one_operation(trace, race))?;
         let (first, late) = (&trace.steps[race.first_end?], &trace.steps[race.late]);
-        interruption::parting_frames(first, late).map(|(frame, _)| frame.function.as_str())
+        interruption::parting_frames(first, late).map(Into::into)
     }
 
     /// Returns the note for a failure that tokio's own order of tasks does not have.

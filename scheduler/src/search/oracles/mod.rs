@@ -38,6 +38,8 @@ pub(crate) struct Oracle<'a> {
     pub(crate) has_passed_otherwise: Option<bool>,
     /// The fingerprints of the races behind accepted failures that are not accepted themselves.
     pub(crate) new_races: Vec<u32>,
+    /// The number of accepted failures whose race is not known.
+    pub(crate) n_untraced_failures: u32,
 }
 
 impl<'a> Oracle<'a> {
@@ -55,6 +57,7 @@ impl<'a> Oracle<'a> {
             may_have_further_failures: false,
             has_passed_otherwise: None,
             new_races: Vec::new(),
+            n_untraced_failures: 0,
         }
     }
 

@@ -3,7 +3,7 @@
 //! Such a failure is put aside, and is reported only if the rest of the search has passed.
 
 use super::{Halt, Search};
-use crate::accepted_failure::{AcceptedFailure, FailureClass};
+use crate::accepted_failure::AcceptedFailure;
 use crate::explore_request::FURTHER_FAILURES_MAX;
 use crate::search::executor::budget::Stage;
 use crate::search::executor::run::{Ending, Run};
@@ -13,9 +13,6 @@ use crate::shared::Seen;
 
 /// The number of samples of a test whose default schedule fails, so that no stage can start from it.
 const N_SAMPLES: u64 = 200;
-
-/// The fingerprint by which a test's entries say that none of its failures had an interrupted update.
-const NO_RACE: u32 = 0;
 
 /// A failure after which the search has gone on.
 pub(super) struct PutAside {
@@ -133,18 +130,10 @@ impl Search<'_> {
         if suspects.is_empty() || self.oracle.control.is_none() {
             return None;
         }
-        let request = &self.settings.search;
         failure::begin_report(&mut self.oracle, failed, self.totals.n_truncated);
-        let mut races = suspects.races(&mut self.oracle);
-        if request.accepts_all && races.is_empty() && !request.lists_races() {
-            self.oracle.new_races.push(NO_RACE);
-        }
-        races.retain(|race| {
-            let entries = AcceptedFailure::all_of(FailureClass::Races, &[race.fingerprint], &[]);
-            !entries.iter().all(|it| it.is_among(&request.accepted))
-        });
-        (self.oracle.new_races).extend(races.iter().map(|race| race.fingerprint));
-        let first = races.into_iter().next().filter(|_| !request.accepts_all);
-        first.map(|race| race.run)
+        let new = suspects.new_races(&mut self.oracle);
+        self.oracle.new_races = Vec::from_iter(new.fingerprints);
+        self.oracle.n_untraced_failures = new.n_untraced;
+        new.first.filter(|_| !self.settings.search.accepts_all)
     }
 }

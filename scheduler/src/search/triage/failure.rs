@@ -237,6 +237,7 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
     line["has_passed_otherwise"] = json!(oracle.has_passed_otherwise);
     line["fingerprints"] = json!(table.fingerprints);
     line["races"] = json!(oracle.new_races);
+    line["n_untraced"] = json!(oracle.n_untraced_failures);
     if let Some(harm) = run.harm() {
         line["harm"] = json!(harm.id());
         line["faults"] =

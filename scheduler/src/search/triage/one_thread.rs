@@ -192,7 +192,7 @@ fn is_new_race(
     match proof {
         Proof::Suspicion => cause.may_be_race(),
         Proof::RaceOnObject => cause.has_race_on_object(),
-        Proof::InterruptedUpdate => cause.interrupted_function().is_some(),
+        Proof::InterruptedUpdate => cause.interrupted_update().is_some(),
     }
 }
 
