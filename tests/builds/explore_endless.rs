@@ -223,6 +223,55 @@ fn beside_heartbeats_a_rare_loop_that_polls_for_a_timer_is_no_livelock() {
         .assert_exit(1, "test for_ever ... FAILED");
 }
 
+/// Two threads work for long, and then lose an update, for which the test waits.
+const LONG_WAIT: &str = "
+fn run(add: fn(&AtomicU64), wait: fn(&AtomicU64, mpsc::Receiver<()>)) {
+    let (n_done, n_rounds, (done, all_done)) = (AtomicU64::new(0), AtomicU64::new(0), mpsc::channel());
+    let both = std::sync::Barrier::new(2);
+    thread::scope(|scope| {
+        for _ in 0..2 { scope.spawn(|| {
+            for _ in 0..40_000 { n_rounds.fetch_add(1, SeqCst); }
+            both.wait();
+            add(&n_done);
+            if n_done.load(SeqCst) == 2 { let _ = done.send(()); }
+        }); }
+        wait(&n_done, all_done);
+    });
+}
+fn racy(n: &AtomicU64) { n.store(n.load(SeqCst) + 1, SeqCst) }
+fn atomic(n: &AtomicU64) { n.fetch_add(1, SeqCst); }
+fn poll(n: &AtomicU64, _: mpsc::Receiver<()>) { while n.load(SeqCst) != 2 { thread::sleep(Duration::from_millis(1)) } }
+fn block(_: &AtomicU64, all_done: mpsc::Receiver<()>) {
+    thread::spawn(|| loop { thread::sleep(Duration::from_millis(500)) });
+    all_done.recv().unwrap()
+}
+#[test] fn polls() { run(racy, poll) }
+#[test] fn blocks() { run(racy, block) }
+#[test] fn polls_fixed() { run(atomic, poll) }
+#[test] fn blocks_fixed() { run(atomic, block) }";
+
+#[test]
+fn a_long_test_fails_if_only_some_of_its_schedules_hang() {
+    explore("long-wait", LONG_WAIT, &["--pairs=0"])
+        .assert_exit(1, "test polls ... FAILED")
+        .assert_exit(1, "test blocks ... FAILED")
+        .assert_exit(1, "2 passed");
+}
+
+#[test]
+fn a_schedule_that_outlasts_the_budget_is_no_pass() {
+    let tests = "
+    fn count(n: &AtomicU64, _: mpsc::Receiver<()>) {
+        thread::spawn(|| loop { thread::sleep(Duration::from_millis(5)) });
+        let n_rounds = AtomicU64::new(0);
+        while n.load(SeqCst) != 2 { n_rounds.fetch_add(1, SeqCst); }
+    }
+    #[test] fn counts() { run(racy, count) }";
+    explore("long-count", &format!("{tests}{LONG_WAIT}"), &["counts"])
+        .assert_exit(4, "it keeps running, and may never end")
+        .assert_exit(4, "others, in the loop around src/lib.rs:11");
+}
+
 #[test]
 fn a_wait_beside_heartbeats_that_outlasts_the_search_is_named() {
     let tests = "#[test] fn waits() { let (_done, result) = mpsc::channel::<()>(); start(); result.recv().unwrap() }";

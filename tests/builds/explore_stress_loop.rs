@@ -235,6 +235,25 @@ fn a_short_test_that_reads_the_date_gets_several_runs() {
 }
 
 #[test]
+fn no_search_of_threads_that_compute_side_by_side_is_thorough() {
+    let tests = "
+    fn add_up(n: u64) {
+        let total = std::sync::Mutex::new(0);
+        let add = || for _ in 0..2 { let sum: u64 = (0..n).sum(); *total.lock().unwrap() += sum };
+        thread::scope(|scope| { scope.spawn(add); add() });
+    }
+    #[test] fn few() { add_up(10) }
+    #[test] fn many() { add_up(20_000) }";
+    let package = package("computes", tests);
+    for (name, n_runs) in [
+        ("few", r#""plain_runs":1,"#),
+        ("many", r#""plain_runs":5,"#),
+    ] {
+        explore(&package, &[name, "--format=json"]).assert_exit(0, n_runs);
+    }
+}
+
+#[test]
 fn a_panic_of_any_thread_fails_a_program() {
     let package = package("program", "");
     let main =

@@ -18,7 +18,7 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 14] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 15] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
     ("local-tasks", ", with tasks on one thread"),
@@ -34,6 +34,7 @@ const LIMITS_OF_A_PASS: [(&str, &str); 14] = [
     ("no-io-uring", ", without io_uring"),
     ("no-loop", ", without a stress loop"),
     ("real-timeout", ", but a run on the real clock timed out"),
+    ("hurried-failure", ", but one with a fast clock failed"),
     ("ran-alone", ", apart from the other tests"),
     ("cut-loop", ", but the stress loop was cut short"),
 ];
@@ -151,6 +152,10 @@ pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String
         .into_iter()
         .filter(|(topic, _)| has_note(test, topic));
     let mut limits = Vec::from_iter(noted.map(|(topic, words)| (topic, words.to_owned())));
+    if has_note(test, "cut-executions") {
+        let words = format!(", {} more cut short", test.result.n_cut);
+        limits.push(("cut-executions", words));
+    }
     let n_sites = test.result.n_unswept_sites() as usize;
     if n_sites > 0 {
         limits.push((
@@ -252,6 +257,7 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     }
     for topic in [
         "real-timeout",
+        "hurried-failure",
         "cut-loop",
         "costly-call",
         "timed-loop",

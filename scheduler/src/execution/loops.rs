@@ -30,6 +30,8 @@ impl Execution {
         // With steps of one call at both ends, the whole stretch is below that call.
         let is_in_one_call =
             top.source == Source::Other && top.workspace_call == thread.last_workspace_call;
+        let has_rival = self.roster.runnable().iter().any(|other| *other != me);
+        self.shared.outcome.computes_in_parallel |= has_rival && !is_in_one_call;
         if !is_in_one_call || top.workspace_call == 0 || self.shared.outcome.set_up.is_none() {
             return;
         }

@@ -73,6 +73,8 @@ pub(crate) struct Outcome {
     pub(crate) has_new_order: bool,
     /// `true` if most steps so far were spent on waiting, and not on work.
     pub(crate) was_waiting: bool,
+    /// `true` if the workspace's code has run for long without a step, while another thread could have run too.
+    pub(crate) computes_in_parallel: bool,
     /// The certainty that the current waits form a cycle.
     pub(crate) cycle: Certainty,
     /// The step by which that cycle had closed, and the other threads had come to rest.

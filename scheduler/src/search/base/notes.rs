@@ -48,6 +48,8 @@ pub(crate) enum Note {
     OpenPanic(String),
     /// The message of a failure that only a fast clock may have caused.
     HurriedFailure(String),
+    /// The lines at which a schedule that does not end spends its steps.
+    EndlessSchedule(Option<Listing>),
     LongLoop(Listing),
     /// The line at which the test waits until its execution is cut.
     OpenWait(String),
@@ -174,6 +176,7 @@ impl Note {
             Note::OneOrder => ("one-order", "no two threads, tasks or joined futures could ever go on at the same time, so every execution had the same order".into()),
             Note::UnsweptSites => ("unswept-sites", "the search ended before a thread had been held up at each call; --executions N gives it more".into()),
             Note::OpenPanic(message) => ("open-panic", format!("a thread panicked, and the {noun} ran on for longer than --steps allows: {message}")),
+            Note::EndlessSchedule(lines) => ("endless-schedule", format!("one schedule runs far longer than the others{}; a larger --steps shows whether it ends", lines.as_ref().map_or(String::new(), |it| format!(", in the loop around {}", it.text())))),
             Note::HurriedFailure(message) => ("hurried-failure", format!("the {noun} failed while its clock was sped up, and is too long to be checked at the normal pace: {message}")),
             Note::FewSetUps(n) => ("few-set-ups", format!("the set-up is long, so its random numbers and hash keys were drawn only {}; --seed gives others", if *n == 1 { "once".to_owned() } else { format!("{n} times") })),
             Note::OpenWait(place) => ("open-wait", format!("the {noun} waits at {place} to the end, while timers keep other threads busy; it may hang there")),

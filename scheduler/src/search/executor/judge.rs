@@ -31,6 +31,13 @@ pub(crate) struct Record {
     pub(crate) copes_with_taken_port: bool,
 }
 
+impl Record {
+    /// Returns `true` if one of the test's hundreds of random ports belongs to another program.
+    pub(crate) fn is_unlucky(&self) -> bool {
+        self.seen.has(Seen::TAKEN_PORT) && self.has_pass && !self.copes_with_taken_port
+    }
+}
+
 /// The meaning of an execution to the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Judgement {
@@ -52,9 +59,6 @@ pub(crate) fn judge(record: &Record) -> Judgement {
     let is_endless = record
         .longest
         .is_some_and(|longest| longest * LIVELOCK_FACTOR <= record.n_steps);
-    // Among hundreds of random ports, one belongs to another program.
-    let is_unlucky =
-        record.seen.has(Seen::TAKEN_PORT) && record.has_pass && !record.copes_with_taken_port;
     match record.ending {
         Ending::Passed => Judgement::Complete,
         Ending::NeedsCurrentThread => Judgement::NeedsCurrentThread,
@@ -62,7 +66,7 @@ pub(crate) fn judge(record: &Record) -> Judgement {
         // A cycle is a deadlock whatever delay it needs.
         _ if record.has_cycle => Judgement::Failed,
         _ if record.is_impossible => Judgement::Void,
-        _ if is_unlucky => Judgement::Truncated,
+        _ if record.is_unlucky() => Judgement::Truncated,
         Ending::Steps if record.is_cut => Judgement::Truncated,
         Ending::Steps | Ending::Threads | Ending::WaitsOutside if record.is_late => Judgement::Void,
         _ if record.is_late && record.seeks_cycle => Judgement::Void,

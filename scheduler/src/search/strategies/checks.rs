@@ -31,7 +31,14 @@ impl Search<'_> {
         }
         let run = self.run_without_runaway(&schedule)?;
         let run = self.retry_with_steady_clock(run, &schedule.plan)?;
-        let run = self.retry_with_skipping_clock(run)?;
+        let mut run = match run.schedule.plan.has_steady_clock == schedule.plan.has_steady_clock {
+            true => self.decide(run)?,
+            // The test may need the fast clock to end.
+            false => run,
+        };
+        if run.ending == Ending::Steps && !run.outcome.is_cut {
+            run.outcome.is_cut = self.passes_with_skipping_clock(&run)?;
+        }
         self.learn(&run);
         match self.act_on(&schedule.plan, run) {
             Err(Halt::Failed(run)) if self.is_due_to_fork(&run)? => self.run_and_check(&schedule),
@@ -131,15 +138,12 @@ impl Search<'_> {
         })
     }
 
-    /// Makes a livelock a mere cut if it is only due to a steady clock, under which a loop that polls for a timer's
+    /// Returns `true` if an execution is only long for its steady clock, under which a loop that polls for a timer's
     /// effect takes millions of steps.
-    fn retry_with_skipping_clock(&mut self, mut run: Run) -> Result<Run, Halt> {
-        let is_suspect = run.ending == Ending::Steps
-            && run.schedule.plan.has_steady_clock
-            && run.outcome.seen.has(Seen::TIME)
-            && !run.outcome.is_cut;
+    pub(super) fn passes_with_skipping_clock(&mut self, run: &Run) -> Result<bool, Halt> {
+        let is_suspect = run.schedule.plan.has_steady_clock && run.outcome.seen.has(Seen::TIME);
         let Some(longest) = self.longest.filter(|_| is_suspect) else {
-            return Ok(run);
+            return Ok(false);
         };
         let mut skipping = run.schedule.clone();
         skipping.plan.skips_from = longest.max(1);
@@ -148,8 +152,7 @@ impl Search<'_> {
         skipping.plan.work_max = self.work_max;
         let skipping = self.oracle.run(&skipping).ok_or(Halt::OutOfTime)?;
         // A failure may be that of a watchdog, which confirms the livelock.
-        run.outcome.is_cut = skipping.ending == Ending::Passed;
-        Ok(run)
+        Ok(skipping.ending == Ending::Passed)
     }
 
     /// Returns `true` if the schedule of a run that went wrong now passes. A pass under other conditions then
@@ -163,10 +166,7 @@ impl Search<'_> {
         if run.ending == Ending::Steps {
             schedule.plan.steps_max = run.outcome.n_steps.div_ceil(2);
         }
-        let spent = (self.oracle.runs.work, self.oracle.runs.counted_steps);
-        let again = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
-        (self.oracle.runs.work, self.oracle.runs.counted_steps) = spent;
-        Ok(again.ending == Ending::Passed)
+        Ok(self.run_uncounted(&schedule)?.ending == Ending::Passed)
     }
 
     pub(super) fn spent(&self) -> Spent {
@@ -196,6 +196,7 @@ impl Search<'_> {
         coverage.has_panicked |= has_survived || run.outcome.has_refused_ring;
         coverage.has_datagram_socket |= run.outcome.has_datagram_socket;
         coverage.has_refused_ring |= run.outcome.has_refused_ring;
+        coverage.computes_in_parallel |= run.outcome.computes_in_parallel;
         coverage.has_rested |= run.outcome.rest != Rest::None;
         if run.ending == Ending::Steps && run.outcome.rest == Rest::None {
             coverage.calls_when_cut = run.outcome.busy_calls;
@@ -212,18 +213,8 @@ impl Search<'_> {
             || (run.outcome.delay_ns > 0 && run.outcome.seen.has(Seen::TIME));
     }
 
-    fn act_on(&mut self, plan: &Plan, run: Run) -> Result<Run, Halt> {
-        self.has_logger |= run.outcome.has_muted;
-        let has_pass = self.longest.or(self.longest_with_logger).is_some();
-        let longest = match self.has_logger && !plan.mutes_loggers {
-            true => &mut self.longest_with_logger,
-            false => &mut self.longest,
-        };
-        let known = *longest;
-        if run.ending == Ending::Passed {
-            *longest = known.max(Some(run.outcome.n_steps));
-        }
-        let record = Record {
+    pub(super) fn record_of(&self, plan: &Plan, run: &Run) -> Record {
+        Record {
             ending: run.ending,
             seen: run.outcome.seen,
             n_steps: run.outcome.n_steps,
@@ -233,10 +224,25 @@ impl Search<'_> {
             is_late: self.is_late(&run),
             seeks_cycle: is_holding(plan),
             is_long: plan.limit_shift > 0,
-            has_pass,
-            longest: known,
+            has_pass: self.longest.or(self.longest_with_logger).is_some(),
+            longest: match self.has_logger && !plan.mutes_loggers {
+                true => self.longest_with_logger,
+                false => self.longest,
+            },
             copes_with_taken_port: self.coverage.copes_with_taken_port,
-        };
+        }
+    }
+
+    fn act_on(&mut self, plan: &Plan, run: Run) -> Result<Run, Halt> {
+        self.has_logger |= run.outcome.has_muted;
+        let record = self.record_of(plan, &run);
+        if run.ending == Ending::Passed {
+            let longest = match self.has_logger && !plan.mutes_loggers {
+                true => &mut self.longest_with_logger,
+                false => &mut self.longest,
+            };
+            *longest = record.longest.max(Some(run.outcome.n_steps));
+        }
         match judge(&record) {
             Judgement::Complete => self.totals.n_complete += 1,
             Judgement::Truncated => self.totals.n_truncated += 1,

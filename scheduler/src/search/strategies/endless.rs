@@ -35,11 +35,11 @@ impl Search<'_> {
     /// Runs a plan again that has `failed` by waiting for long while timers fired, and returns the execution if more time
     /// lets it pass.
     pub(super) fn pass_with_patience(&mut self, plan: Plan, failed: Box<Run>) -> Result<Run, Halt> {
-        let patient = self.run_uncounted(Plan {
+        let patient = self.run_uncounted(&Schedule::of(Plan {
             is_patient: true,
             work_max: self.work_max,
             ..plan
-        })?;
+        }))?;
         if patient.ending == Ending::Passed && !self.has_vanished(&failed)? {
             return Ok(patient);
         }
@@ -48,11 +48,11 @@ impl Search<'_> {
         }
 
         // A fast ticker has used up the work before the days were over. A lease that reads the clock ends after a leap too.
-        let leapt = self.run_uncounted(Plan {
+        let leapt = self.run_uncounted(&Schedule::of(Plan {
             leaps: true,
             work_max: failed.outcome.work().saturating_mul(LEAP_FACTOR),
             ..plan
-        })?;
+        }))?;
         if leapt.ending != Ending::Passed {
             return Err(Halt::Failed(failed));
         }
@@ -61,13 +61,6 @@ impl Search<'_> {
         let n_steps = failed.outcome.counted_steps().saturating_mul(n_parts);
         let needed = self.budget.needed_for(n_steps);
         Err(Halt::CutOff(TruncationReason::Work(needed)))
-    }
-
-    fn run_uncounted(&mut self, plan: Plan) -> Result<Run, Halt> {
-        let spent = (self.oracle.runs.work, self.oracle.runs.counted_steps);
-        let run = self.oracle.run(&Schedule::of(plan));
-        (self.oracle.runs.work, self.oracle.runs.counted_steps) = spent;
-        run.ok_or(Halt::OutOfTime)
     }
 
     /// Fails if the state of a test repeats. Returns `true` if it may do so.

@@ -17,6 +17,7 @@ mod stages;
 mod stress_loop;
 mod sweep;
 mod systematic;
+mod undecided;
 mod verdict;
 
 use self::sweep::Sweep;

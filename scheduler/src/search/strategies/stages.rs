@@ -32,7 +32,7 @@ const N_AIMED: u64 = 6;
 /// The number of executions of the sweep for each random sample that follows in any case.
 const SWEPT_PER_SAMPLE: u64 = 4;
 /// The multiple of `--steps` at which an execution's work ends it, however little of that is counted.
-const UNCOUNTED_FACTOR: u64 = 3;
+pub(super) const UNCOUNTED_FACTOR: u64 = 3;
 /// The part of a stale set-up in which a repetition is sought.
 const SPINNING_DIVISOR: u64 = 4;
 

@@ -75,6 +75,7 @@ impl Search<'_> {
                     || totals.n_truncated > 0
                     || coverage.n_unswept_sites.is_some()
                     || coverage.timed_loop.is_some()
+                    || coverage.computes_in_parallel
             }
             _ => true,
         }

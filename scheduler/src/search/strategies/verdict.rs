@@ -101,6 +101,10 @@ pub(super) struct Coverage {
     pub(super) late_failure: Option<String>,
     /// The message of a failure under a fast clock, whose execution is too long for a steady one.
     pub(super) hurried_failure: Option<String>,
+    /// The note on a schedule that has not ended, although others do.
+    pub(super) endless_schedule: Option<Note>,
+    /// `true` if the workspace's code has run for long without a step, while another thread could have run too.
+    pub(super) computes_in_parallel: bool,
     /// The start function of a thread that foreign code started, or 0.
     pub(super) foreign_start: usize,
 }
@@ -128,7 +132,7 @@ pub(super) enum TruncationReason {
     /// The search needs this value of `--steps`.
     Work(u64),
     Threads,
-    /// The test has not ended, and its state may only repeat.
+    /// An execution has not ended, and may never do so.
     MayRepeat,
     /// Another process or a foreign thread wakes the test's threads.
     Outside,
@@ -265,6 +269,9 @@ impl Search<'_> {
         }
         if self.coverage.open_panic.is_some() {
             return self.cut_off(&TruncationReason::Steps);
+        }
+        if self.coverage.endless_schedule.is_some() {
+            return self.cut_off(&TruncationReason::MayRepeat);
         }
         if seen.has(Seen::LOCAL_TASKS)
             && !seen.has(Seen::RUN_QUEUE)
@@ -465,6 +472,7 @@ impl Search<'_> {
                 .clone()
                 .map(Note::HurriedFailure),
         );
+        notes.extend(self.coverage.endless_schedule.take());
         notes.extend(self.coverage.open_wait.clone().map(Note::OpenWait));
         let of_loop = match self.coverage.may_repeat {
             true => Note::IdleLoop,

@@ -1,0 +1,92 @@
+//! The further runs of a schedule that has neither passed nor failed, in a test that other schedules pass.
+//!
+//! It may have been cut in the middle of a hang, or hang only because its clock was sped up. Dropping it would let a
+//! long test pass with a bug that fails its short form.
+
+use super::checks::limit_shift_for;
+use super::stages::UNCOUNTED_FACTOR;
+use super::{Halt, Search};
+use crate::search::base::notes::Note;
+use crate::search::base::token::Schedule;
+use crate::search::executor::judge::{Judgement, judge};
+use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::symptom;
+use crate::shared::Seen;
+
+impl Search<'_> {
+    /// Returns an execution that decides a sample. If there is none, the verdict or the result line says so.
+    pub(super) fn decide(&mut self, run: Run) -> Result<Run, Halt> {
+        let Some(longest) = self.longest.filter(|_| self.is_undecided(&run)) else {
+            return Ok(run);
+        };
+        if run.ending == Ending::Steps && self.passes_with_skipping_clock(&run)? {
+            return Ok(run);
+        }
+        let mut longer = run.schedule.clone();
+        longer.plan.limit_shift = longer.plan.limit_shift.max(limit_shift_for(longest));
+        longer.plan.work_max = self.budget.steps.saturating_mul(UNCOUNTED_FACTOR);
+
+        let mut endless = None;
+        // A failed assertion has had this chance already.
+        let tries_steady_clock = run.outcome.seen.has(Seen::CLOCK_SKEW)
+            && !matches!(run.ending, Ending::Failed(_))
+            && !self.needs_fast_clock;
+        if tries_steady_clock {
+            let mut steady = longer.clone();
+            steady.plan.has_steady_clock = true;
+            let steady = self.run_uncounted(&steady)?;
+            if steady.ending != Ending::Steps {
+                self.needs_steady_clock = true;
+                return Ok(steady);
+            }
+            endless = Some(steady);
+        }
+
+        // The test may wait for time to pass, and so never end with a steady clock.
+        let mut run = self.run_uncounted(&longer)?;
+        if run.ending == Ending::Steps {
+            run = endless.unwrap_or(run);
+        } else if endless.is_some() {
+            self.needs_fast_clock = true;
+        }
+        if run.ending == Ending::Passed {
+            self.work_max = self.work_max.max(2 * run.outcome.work());
+        } else if self.is_undecided(&run) {
+            self.note_undecided(&run);
+        }
+        Ok(run)
+    }
+
+    fn is_undecided(&self, run: &Run) -> bool {
+        let record = self.record_of(&run.schedule.plan, run);
+        // Outside the stages, and if a logger takes steps, executions are cut on purpose.
+        let is_meant_to_end =
+            self.stage.is_some() && (run.schedule.plan.mutes_loggers || !self.has_logger);
+        (is_meant_to_end || run.ending != Ending::Steps)
+            && !record.seeks_cycle
+            && self.coverage.endless_schedule.is_none()
+            && judge(&record) == Judgement::Truncated
+            && !record.is_late
+            && !record.is_unlucky()
+            && run.ending != Ending::Threads
+    }
+
+    fn note_undecided(&mut self, run: &Run) {
+        if run.ending == Ending::Steps {
+            let lines = self.busy_lines(run.outcome.busy_calls);
+            self.coverage.endless_schedule = Some(Note::EndlessSchedule(lines));
+        } else if self.coverage.hurried_failure.is_none() {
+            let output = self.oracle.runs.server.output();
+            let message = symptom::message(run, &output, &self.settings.test);
+            self.coverage.hurried_failure = Some(message);
+        }
+    }
+
+    /// Runs a schedule whose cost the search does not pay.
+    pub(super) fn run_uncounted(&mut self, schedule: &Schedule) -> Result<Run, Halt> {
+        let spent = (self.oracle.runs.work, self.oracle.runs.counted_steps);
+        let run = self.oracle.run(schedule);
+        (self.oracle.runs.work, self.oracle.runs.counted_steps) = spent;
+        run.ok_or(Halt::OutOfTime)
+    }
+}
