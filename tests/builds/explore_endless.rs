@@ -264,12 +264,40 @@ fn a_schedule_that_outlasts_the_budget_is_no_pass() {
     fn count(n: &AtomicU64, _: mpsc::Receiver<()>) {
         thread::spawn(|| loop { thread::sleep(Duration::from_millis(5)) });
         let n_rounds = AtomicU64::new(0);
-        while n.load(SeqCst) != 2 { n_rounds.fetch_add(1, SeqCst); }
+        while n.load(SeqCst) != 2 { n_rounds.fetch_add((0..50).sum(), SeqCst); }
     }
-    #[test] fn counts() { run(racy, count) }";
-    explore("long-count", &format!("{tests}{LONG_WAIT}"), &["counts"])
+    #[test] fn counts() { run(racy, count) }
+    #[test] fn is_flaky() {
+        let is_early = AtomicBool::new(false);
+        thread::scope(|scope| { scope.spawn(|| is_early.store(true, SeqCst)); scope.spawn(|| assert!(is_early.load(SeqCst))); });
+        run(atomic, count)
+    }";
+    let source = format!("{HEAD}{tests}{LONG_WAIT}");
+    let scratch = Scratch::with_warm_target("endless-long-count");
+    let explore = |more: &[&str]| scratch.run(&[&["test", "--explore", SMALL], more].concat());
+    scratch.package(&source);
+    explore(&["counts"])
         .assert_exit(4, "it keeps running, and may never end")
         .assert_exit(4, "others, in the loop around src/lib.rs:11");
+
+    explore(&["is_flaky", "--accept"]).assert_exit(0, "accepted (fails");
+    scratch.package(&source.replace("run(atomic, count)", "run(racy, count)"));
+    explore(&["is_flaky"]).assert_exit(4, "it keeps running, and may never end");
+}
+
+#[test]
+fn work_that_few_schedules_do_is_no_livelock() {
+    let tests = "
+    #[test] fn cold_cache() {
+        let (is_warm, n_rounds) = (AtomicBool::new(false), AtomicU64::new(0));
+        let work = |n| for _ in 0..n { n_rounds.fetch_add(1, SeqCst); };
+        thread::scope(|scope| {
+            scope.spawn(|| { work(100); is_warm.store(true, SeqCst) });
+            thread::sleep(Duration::from_millis(1));
+            if !is_warm.load(SeqCst) { work(3_000_000) }
+        });
+    }";
+    explore("rare-work", tests, &[]).assert_exit(0, "1 passed");
 }
 
 #[test]

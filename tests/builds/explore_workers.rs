@@ -63,6 +63,12 @@ mod tests {
         assert_eq!(count.load(SeqCst), 2);
     }
     #[tokio::test(start_paused = true)]
+    async fn racy_hang_that_polls() {
+        let count = Arc::new(AtomicU32::new(0));
+        for own in [count.clone(), count.clone()] { tokio::spawn(async move { add(&own) }); }
+        while count.load(SeqCst) != 2 { time::sleep(SECOND / 1_000).await }
+    }
+    #[tokio::test(start_paused = true)]
     async fn racy_hang_beside_a_ticker() {
         tokio::spawn(async { loop { time::sleep(SECOND).await } });
         let queue = Arc::new(Queue::default());
@@ -169,6 +175,7 @@ fn a_race_between_tasks_is_found_and_named() {
         let test = result(&format!("racy_{name}"));
         assert!(test["failure"]["story"]["race"].is_object(), "{test}");
     }
+    assert_eq!(result("racy_hang_that_polls")["outcome"], "failed");
 }
 
 #[test]

@@ -140,22 +140,27 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
 
 /// Returns the things that the search of a passing or accepted test has left out, each with its topic and its words.
 pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String)> {
-    let n_untraced = (test.result.run.failure.as_ref()).map_or(0, |it| it.n_untraced as usize);
-    if test.is_accepted && n_untraced > 0 {
-        let failures = counted(n_untraced, "failure");
-        return vec![("untraced", format!(", {failures} not traced to a race"))];
+    let result = &test.result;
+    let cut = ("cut-executions", format!(", {} cut short", result.n_cut));
+    let is_accepted_failure = test.is_accepted && result.outcome == TestOutcome::Failed;
+    if let Some(failure) = result.run.failure.as_ref().filter(|_| is_accepted_failure) {
+        let failures = counted(failure.n_untraced as usize, "failure");
+        let untraced = ("untraced", format!(", {failures} not traced to a race"));
+        let untraced = (failure.n_untraced > 0).then_some(untraced);
+        return Vec::from_iter(
+            untraced
+                .into_iter()
+                .chain((result.n_cut > 0).then_some(cut)),
+        );
     }
-    if !test.result.has_passed() {
+    if !result.has_passed() {
         return Vec::new();
     }
     let noted = LIMITS_OF_A_PASS
         .into_iter()
         .filter(|(topic, _)| has_note(test, topic));
     let mut limits = Vec::from_iter(noted.map(|(topic, words)| (topic, words.to_owned())));
-    if has_note(test, "cut-executions") {
-        let words = format!(", {} more cut short", test.result.n_cut);
-        limits.push(("cut-executions", words));
-    }
+    limits.extend(has_note(test, "cut-executions").then_some(cut));
     let n_sites = test.result.n_unswept_sites() as usize;
     if n_sites > 0 {
         limits.push((

@@ -52,6 +52,8 @@ pub(crate) struct Clock {
     /// The number of timers that have fired while time was sped up.
     n_hurried_timers: u32,
     n_reads: u64,
+    /// The step at which it last waited for a timer.
+    jump_step: u64,
     /// The time during which no thread ran.
     idle_ns: u64,
     /// The time that real work would have taken since the date was last read.
@@ -78,6 +80,7 @@ impl Clock {
             skew_ns: 0,
             n_hurried_timers: 0,
             n_reads: 0,
+            jump_step: 0,
             idle_ns: 0,
             lag_ns: 0,
             timers: Vec::new(),
@@ -175,6 +178,14 @@ impl Execution {
         if self.shared.outcome.is_clock_paused {
             self.stop(Stop::NeedsCurrentThread);
         }
+    }
+
+    /// Notes whether a busy thread has long kept a paused clock from a timer.
+    pub(super) fn note_held_clock(&mut self) {
+        let outcome = &self.shared.outcome;
+        self.shared.outcome.has_held_clock = outcome.is_clock_paused
+            && self.clock.jump_step < outcome.n_steps / 2
+            && self.next_deadline_ns().is_some();
     }
 
     /// Lets the time of one step pass.
@@ -280,6 +291,7 @@ impl Execution {
         let jump_ns = deadline_ns.saturating_sub(self.clock.now_ns);
         // Other threads may have worked during the wait.
         self.clock.lag_ns = self.clock.lag_ns.saturating_sub(jump_ns);
+        self.clock.jump_step = self.shared.outcome.n_steps;
         self.clock.n_busy_steps = 0;
         self.clock.n_waiting_steps = 0;
         self.clock.idle_ns += jump_ns;

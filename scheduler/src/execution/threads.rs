@@ -407,6 +407,7 @@ impl Execution {
         };
         if outcome.is_cut || (is_over && has_limit) {
             self.note_open_wait();
+            self.note_held_clock();
             self.stop(Stop::Steps);
         }
     }

@@ -169,9 +169,7 @@ pub(super) fn ending(outcome: &Outcome, status: std::process::ExitStatus) -> End
         (Stop::None, None) => Ending::Killed(Signal::of(status)),
         (Stop::Deadlock | Stop::Cycle, _) => Ending::Deadlock,
         // Tokio's own clock would go on beside a busy thread.
-        (Stop::Steps, _) if outcome.is_clock_paused && !outcome.is_cut => {
-            Ending::NeedsCurrentThread
-        }
+        (Stop::Steps, _) if outcome.has_held_clock && !outcome.is_cut => Ending::NeedsCurrentThread,
         (Stop::OnlyTimers, _) => Ending::OnlyTimers,
         (Stop::Spins, _) => Ending::Spins,
         (Stop::Ticks, _) => Ending::Ticks,

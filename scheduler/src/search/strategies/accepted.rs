@@ -93,10 +93,11 @@ impl Search<'_> {
 
     /// Returns the end of a search that may have put failures aside. `--accept` must learn of them however it has ended.
     pub(super) fn with_accepted(&mut self, result: Result<(), Halt>) -> Result<(), Halt> {
-        let has_passed = matches!(
-            result,
-            Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_) | Halt::OnlyChildrenRace)
-        );
+        let has_passed = match result {
+            Ok(()) | Err(Halt::Saturated) => self.lack_of_verdict().is_none(),
+            Err(Halt::PassedOnce(_) | Halt::OnlyChildrenRace) => true,
+            Err(_) => false,
+        };
         let is_told = has_passed || self.settings.search.accepts_all;
         let mut failures = std::mem::take(&mut self.put_aside);
         if failures.is_empty() || !is_told {

@@ -31,14 +31,12 @@ impl Search<'_> {
         }
         let run = self.run_without_runaway(&schedule)?;
         let run = self.retry_with_steady_clock(run, &schedule.plan)?;
-        let mut run = match run.schedule.plan.has_steady_clock == schedule.plan.has_steady_clock {
+        let run = match run.schedule.plan.has_steady_clock == schedule.plan.has_steady_clock {
             true => self.decide(run)?,
             // The test may need the fast clock to end.
             false => run,
         };
-        if run.ending == Ending::Steps && !run.outcome.is_cut {
-            run.outcome.is_cut = self.passes_with_skipping_clock(&run)?;
-        }
+        let run = self.check_livelock(run)?;
         self.learn(&run);
         match self.act_on(&schedule.plan, run) {
             Err(Halt::Failed(run)) if self.is_due_to_fork(&run)? => self.run_and_check(&schedule),

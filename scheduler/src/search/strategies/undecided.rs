@@ -1,10 +1,10 @@
 //! The further runs of a schedule that has neither passed nor failed, in a test that other schedules pass.
 //!
 //! It may have been cut in the middle of a hang, or hang only because its clock was sped up. Dropping it would let a
-//! long test pass with a bug that fails its short form.
+//! long test pass with a bug that fails its short form. One that seems to run for ever may only have more work to do.
 
 use super::checks::limit_shift_for;
-use super::stages::UNCOUNTED_FACTOR;
+use super::stages::{NO_LIMIT_SHIFT, UNCOUNTED_FACTOR};
 use super::{Halt, Search};
 use crate::search::base::notes::Note;
 use crate::search::base::token::Schedule;
@@ -12,6 +12,11 @@ use crate::search::executor::judge::{Judgement, judge};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom;
 use crate::shared::Seen;
+
+/// The factor by which a sample with a paused clock must outlast the passes, since its own budget may cut any.
+const OVERDUE_FACTOR: u64 = 4;
+/// The part of `--steps` for which a livelock is followed if its threads mostly wait, since most of those are real.
+const WAITING_DIVISOR: u64 = 4;
 
 impl Search<'_> {
     /// Returns an execution that decides a sample. If there is none, the verdict or the result line says so.
@@ -50,18 +55,53 @@ impl Search<'_> {
             self.needs_fast_clock = true;
         }
         if run.ending == Ending::Passed {
-            self.work_max = self.work_max.max(2 * run.outcome.work());
+            self.allow_for(&run);
         } else if self.is_undecided(&run) {
             self.note_undecided(&run);
         }
         Ok(run)
     }
 
+    /// Replaces a livelock by a cut or a pass, if it is only long: for its steady clock, or for work that few schedules do.
+    pub(super) fn check_livelock(&mut self, mut run: Run) -> Result<Run, Halt> {
+        if run.ending != Ending::Steps || run.outcome.is_cut {
+            return Ok(run);
+        }
+        run.outcome.is_cut = self.passes_with_skipping_clock(&run)?;
+        let record = self.record_of(&run.schedule.plan, &run);
+        if judge(&record) != Judgement::Failed {
+            return Ok(run);
+        }
+        let mut unlimited = run.schedule.clone();
+        unlimited.plan.limit_shift = NO_LIMIT_SHIFT;
+        let divisor = if run.outcome.was_waiting {
+            WAITING_DIVISOR
+        } else {
+            1
+        };
+        unlimited.plan.work_max = self.budget.steps.div_ceil(divisor);
+        let unlimited = self.run_uncounted(&unlimited)?;
+        if unlimited.ending != Ending::Passed || self.has_vanished(&run)? {
+            return Ok(run);
+        }
+        self.allow_for(&unlimited);
+        Ok(unlimited)
+    }
+
+    /// Pays for a pass that was longer than expected, and lets later executions take as long.
+    fn allow_for(&mut self, passed: &Run) {
+        self.oracle.runs.work += passed.outcome.work();
+        self.work_max = self.work_max.max(2 * passed.outcome.work());
+    }
+
     fn is_undecided(&self, run: &Run) -> bool {
         let record = self.record_of(&run.schedule.plan, run);
         // Outside the stages, and if a logger takes steps, executions are cut on purpose.
+        let plan = &run.schedule.plan;
+        let is_overdue = plan.may_pause_clock
+            && (record.longest).is_some_and(|longest| OVERDUE_FACTOR * longest < record.n_steps);
         let is_meant_to_end =
-            self.stage.is_some() && (run.schedule.plan.mutes_loggers || !self.has_logger);
+            (self.stage.is_some() || is_overdue) && (plan.mutes_loggers || !self.has_logger);
         (is_meant_to_end || run.ending != Ending::Steps)
             && !record.seeks_cycle
             && self.coverage.endless_schedule.is_none()

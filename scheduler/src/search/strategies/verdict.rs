@@ -261,23 +261,24 @@ impl Search<'_> {
         protocol::write(self.settings, &line);
     }
 
+    /// Returns the reason why a search that did all that was asked is still no pass.
+    pub(super) fn lack_of_verdict(&self) -> Option<TruncationReason> {
+        let seen = self.coverage.seen;
+        let has_fixed_order = seen.has(Seen::LOCAL_TASKS)
+            && !seen.has(Seen::RUN_QUEUE)
+            && !self.oracle.runs.keeps_order();
+        match () {
+            () if seen.has(Seen::FOREIGN_THREAD) => Some(TruncationReason::Outside),
+            () if self.coverage.open_panic.is_some() => Some(TruncationReason::Steps),
+            () if self.coverage.endless_schedule.is_some() => Some(TruncationReason::MayRepeat),
+            () => has_fixed_order.then_some(TruncationReason::TaskOrder),
+        }
+    }
+
     /// Returns the verdict of a search that did all that was asked.
     pub(super) fn passed(&mut self) -> Conclusion {
-        let seen = self.coverage.seen;
-        if seen.has(Seen::FOREIGN_THREAD) {
-            return self.cut_off(&TruncationReason::Outside);
-        }
-        if self.coverage.open_panic.is_some() {
-            return self.cut_off(&TruncationReason::Steps);
-        }
-        if self.coverage.endless_schedule.is_some() {
-            return self.cut_off(&TruncationReason::MayRepeat);
-        }
-        if seen.has(Seen::LOCAL_TASKS)
-            && !seen.has(Seen::RUN_QUEUE)
-            && !self.oracle.runs.keeps_order()
-        {
-            return self.cut_off(&TruncationReason::TaskOrder);
+        if let Some(reason) = self.lack_of_verdict() {
+            return self.cut_off(&reason);
         }
         self.totals.end = if self.coverage.is_complete() {
             SearchEnd::Complete
