@@ -69,7 +69,8 @@ impl Search<'_> {
         }
         run.outcome.is_cut = self.passes_with_skipping_clock(&run)?;
         let record = self.record_of(&run.schedule.plan, &run);
-        if judge(&record) != Judgement::Failed {
+        // An accepted livelock may recur in every other sample.
+        if judge(&record) != Judgement::Failed || self.has_livelock {
             return Ok(run);
         }
         let mut unlimited = run.schedule.clone();
@@ -82,6 +83,7 @@ impl Search<'_> {
         unlimited.plan.work_max = self.budget.steps.div_ceil(divisor);
         let unlimited = self.run_uncounted(&unlimited)?;
         if unlimited.ending != Ending::Passed || self.has_vanished(&run)? {
+            self.has_livelock = true;
             return Ok(run);
         }
         self.allow_for(&unlimited);
