@@ -219,7 +219,7 @@ impl Search<'_> {
             is_cut: run.outcome.is_cut,
             is_impossible: run.outcome.is_impossible,
             has_cycle: run.has_cycle(),
-            is_late: self.is_late(&run),
+            is_late: self.is_late(run),
             seeks_cycle: is_holding(plan),
             is_long: plan.limit_shift > 0,
             has_pass: self.longest.or(self.longest_with_logger).is_some(),
