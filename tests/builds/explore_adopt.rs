@@ -275,6 +275,23 @@ fn an_accepted_race_survives_an_edit_of_its_function_but_hides_no_new_one() {
 }
 
 #[test]
+fn a_test_that_always_fails_hides_no_schedule_that_never_ends() {
+    let source = "use std::{sync::atomic::{AtomicU32, Ordering::SeqCst}, thread};
+    #[test] fn counts() {
+        let n = AtomicU32::new(0);
+        thread::scope(|scope| for _ in 0..2 { scope.spawn(|| n.fetch_add(1, SeqCst)); });
+        while n.load(SeqCst) != 2 { thread::yield_now() }
+        assert_eq!(n.load(SeqCst), 3);
+    }";
+    let scratch = Scratch::with_warm_target("explore-accept-always-failing");
+    let explore = |more: &[&str]| scratch.run(&[&["test", "--explore"], more].concat());
+    scratch.package(source);
+    explore(&["--accept"]).assert_exit(0, "accepted (fails)");
+    scratch.package(&source.replace("fetch_add(1,", "store(n.load(SeqCst) + 1,"));
+    explore(&[]).assert_exit(4, "it keeps running, and may never end");
+}
+
+#[test]
 fn an_accepted_failure_hides_no_other() {
     let scratch = Scratch::with_warm_target("explore-accept-one-of-two");
     scratch.package(TWO_BUGS).write("known", "");

@@ -75,12 +75,17 @@ impl Search<'_> {
         self.is_parallel &= seen.has(Seen::RUNTIME);
         self.work_max = self.budget.work_per_execution(failed.outcome.work());
         self.stage = Some(Stage::Samples);
+        let has_ended = matches!(failed.ending, Ending::Failed(_) | Ending::Killed(_));
         let mut passed = None;
         while self.coverage.n_sampled < N_SAMPLES {
             let plan = self.draw_plan(failed);
             match self.run_sample(plan) {
                 Ok(run) if run.ending == Ending::Passed && !self.is_late(&run) => {
                     passed.get_or_insert(run);
+                }
+                // Without a pass, nothing tells a long schedule from an endless one.
+                Ok(run) if has_ended && self.longest.is_none() && self.is_undecided(&run) => {
+                    self.note_undecided(&run);
                 }
                 Ok(_) => {}
                 Err(Halt::Saturated) => break,

@@ -96,7 +96,7 @@ impl Search<'_> {
         self.work_max = self.work_max.max(2 * passed.outcome.work());
     }
 
-    fn is_undecided(&self, run: &Run) -> bool {
+    pub(super) fn is_undecided(&self, run: &Run) -> bool {
         let record = self.record_of(&run.schedule.plan, run);
         // Outside the stages, and if a logger takes steps, executions are cut on purpose.
         let plan = &run.schedule.plan;
@@ -113,7 +113,7 @@ impl Search<'_> {
             && run.ending != Ending::Threads
     }
 
-    fn note_undecided(&mut self, run: &Run) {
+    pub(super) fn note_undecided(&mut self, run: &Run) {
         if run.ending == Ending::Steps {
             let lines = self.busy_lines(run.outcome.busy_calls);
             self.coverage.endless_schedule = Some(Note::EndlessSchedule(lines));
