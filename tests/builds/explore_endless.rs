@@ -301,6 +301,40 @@ fn work_that_few_schedules_do_is_no_livelock() {
 }
 
 #[test]
+fn a_deadline_that_few_schedules_wait_for_is_no_hang() {
+    let tests = "
+    fn if_cold(slow: fn(&AtomicBool)) {
+        let (is_warm, is_done) = (AtomicBool::new(false), AtomicBool::new(false));
+        thread::scope(|scope| {
+            scope.spawn(|| is_warm.store(true, SeqCst));
+            thread::sleep(Duration::from_millis(1));
+            if !is_warm.load(SeqCst) {
+                scope.spawn(|| { thread::sleep(Duration::from_secs(900)); is_done.store(true, SeqCst) });
+                slow(&is_done)
+            }
+        });
+    }
+    fn poll(is_done: &AtomicBool, period: Duration) { while !is_done.load(SeqCst) { thread::sleep(period) } }
+    #[test] fn polls_slowly() { if_cold(|it| poll(it, Duration::from_millis(10))) }
+    #[test] fn polls_fast() { if_cold(|it| poll(it, Duration::from_micros(100))) }
+    #[test] fn waits_for_poller() {
+        if_cold(|it| thread::scope(|scope| drop(scope.spawn(|| poll(it, Duration::from_millis(500))))))
+    }";
+    let scratch = Scratch::with_warm_target("endless-rare-wait");
+    // On a busy machine, a plain run would take the slow path too.
+    (scratch.package(&format!("{HEAD}{tests}"))).write("interlock.toml", "stress-loop = false");
+    let run = scratch.run(&["test", "--explore", "--pairs=0"]);
+    assert_eq!(
+        run.out.matches("only after a very long wait").count(),
+        2,
+        "{}",
+        run.out
+    );
+    run.assert_exit(4, "polls_fast ... not explored (it keeps running")
+        .assert_exit(4, "2 passed");
+}
+
+#[test]
 fn a_wait_beside_heartbeats_that_outlasts_the_search_is_named() {
     let tests = "#[test] fn waits() { let (_done, result) = mpsc::channel::<()>(); start(); result.recv().unwrap() }";
     explore("open-wait", &format!("{tests}{SERVER}"), &[SMALL])

@@ -18,7 +18,7 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 15] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 16] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
     ("local-tasks", ", with tasks on one thread"),
@@ -35,6 +35,7 @@ const LIMITS_OF_A_PASS: [(&str, &str); 15] = [
     ("no-loop", ", without a stress loop"),
     ("real-timeout", ", but a run on the real clock timed out"),
     ("hurried-failure", ", but one with a fast clock failed"),
+    ("rare-wait", ", but one only after a very long wait"),
     ("ran-alone", ", apart from the other tests"),
     ("cut-loop", ", but the stress loop was cut short"),
 ];
@@ -263,6 +264,7 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     for topic in [
         "real-timeout",
         "hurried-failure",
+        "rare-wait",
         "cut-loop",
         "costly-call",
         "timed-loop",

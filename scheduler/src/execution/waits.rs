@@ -272,7 +272,9 @@ impl Execution {
             return;
         }
         let is_stalled = self.is_stalled();
-        if is_stalled && std::mem::take(&mut self.shared.plan.leaps) {
+        let is_half_way =
+            (1..2 * self.shared.outcome.n_steps).contains(&self.shared.plan.steps_max);
+        if (is_stalled || is_half_way) && std::mem::take(&mut self.shared.plan.leaps) {
             self.sleep_until(now_ns + PATIENT_WAIT_MAX_NS);
             return self.reset_watchdog();
         }

@@ -58,6 +58,7 @@ pub(crate) enum Note {
     /// The virtual time after which a test had not ended, and that after which one had.
     StillRunning(Duration),
     LongWait(Duration),
+    RareWait(Duration),
     /// A call whose computation is most of an execution.
     CostlyCall {
         place: String,
@@ -183,6 +184,7 @@ impl Note {
             Note::LongLoop(lines) => ("long-loop", format!("to let the {noun} end, shorten the loop around {}", lines.text())),
             Note::IdleLoop(lines) => ("idle-loop", format!("no change is seen in the loop around {}, but the variables of tasks, the clock or the world outside may still end it", lines.text())),
             Note::StillRunning(time) => ("still-running", format!("the {noun} was still running after {} of simulated time", roughly(*time))),
+            Note::RareWait(time) => ("rare-wait", format!("one schedule passes only after {} of simulated time; a timer may make up for a lost wake-up", roughly(*time))),
             Note::LongWait(time) => ("long-wait", format!("the {noun} waits for {} of simulated time, while timers fire", roughly(*time))),
             Note::CostlyCall { place, callee } => ("costly-call", format!("there are few executions, because each spends most of its time in {} at {place}", callee.as_ref().map_or("the call".to_owned(), |name| format!("`{name}`")))),
             Note::TimedLoop(lines, [usual, most]) => ("timed-loop", format!("a timer ends the loop around {}, which got only about {usual} operations in most executions, and {most} in a few; a fixed number of rounds would run whole", lines.text())),

@@ -36,7 +36,7 @@ impl Search<'_> {
             // The test may need the fast clock to end.
             false => run,
         };
-        let run = self.check_livelock(run)?;
+        let run = self.check_endless(run)?;
         self.learn(&run);
         match self.act_on(&schedule.plan, run) {
             Err(Halt::Failed(run)) if self.is_due_to_fork(&run)? => self.run_and_check(&schedule),

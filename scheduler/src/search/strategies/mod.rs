@@ -96,8 +96,8 @@ struct Search<'a> {
     needs_steady_clock: bool,
     /// `true` if one whose clock has run away does not end with a steady one either.
     needs_fast_clock: bool,
-    /// `true` once a livelock has been followed in vain.
-    has_livelock: bool,
+    /// `true` once a schedule that runs for ever has been followed in vain.
+    has_endless_schedule: bool,
     /// `true` once the default schedule has run, whose failure may be retried with more patience.
     is_measured: bool,
     put_aside: Vec<accepted::PutAside>,
@@ -138,7 +138,7 @@ pub(super) fn search(oracle: Oracle<'_>) {
         work_max: 0,
         needs_steady_clock: false,
         needs_fast_clock: false,
-        has_livelock: false,
+        has_endless_schedule: false,
         is_measured: false,
         put_aside: Vec::new(),
         suspects: Suspects::default(),

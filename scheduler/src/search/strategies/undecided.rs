@@ -3,9 +3,13 @@
 //! It may have been cut in the middle of a hang, or hang only because its clock was sped up. Dropping it would let a
 //! long test pass with a bug that fails its short form. One that seems to run for ever may only have more work to do.
 
+use std::time::Duration;
+
 use super::checks::limit_shift_for;
 use super::stages::{NO_LIMIT_SHIFT, UNCOUNTED_FACTOR};
+use super::verdict::TruncationReason;
 use super::{Halt, Search};
+use crate::execution::WAIT_MAX_NS;
 use crate::search::base::notes::Note;
 use crate::search::base::token::Schedule;
 use crate::search::executor::judge::{Judgement, judge};
@@ -15,8 +19,10 @@ use crate::shared::Seen;
 
 /// The factor by which a sample with a paused clock must outlast the passes, since its own budget may cut any.
 const OVERDUE_FACTOR: u64 = 4;
-/// The part of `--steps` for which a livelock is followed if its threads mostly wait, since most of those are real.
+/// The part of `--steps` for which an endless schedule is followed if its threads mostly wait, since most of those are real.
 const WAITING_DIVISOR: u64 = 4;
+/// The most steps between two waits for a timer in a loop that only polls. A round of tokio takes hundreds.
+const STEPS_PER_POLL_MAX: u64 = 2_000;
 
 impl Search<'_> {
     /// Returns an execution that decides a sample. If there is none, the verdict or the result line says so.
@@ -62,32 +68,54 @@ impl Search<'_> {
         Ok(run)
     }
 
-    /// Replaces a livelock by a cut or a pass, if it is only long: for its steady clock, or for work that few schedules do.
-    pub(super) fn check_livelock(&mut self, mut run: Run) -> Result<Run, Halt> {
-        if run.ending != Ending::Steps || run.outcome.is_cut {
-            return Ok(run);
+    /// Replaces a schedule that seems to run for ever by a cut or a pass, if it is only long: for its steady clock, or for
+    /// work or a wait that few schedules have.
+    pub(super) fn check_endless(&mut self, mut run: Run) -> Result<Run, Halt> {
+        match run.ending {
+            Ending::Steps if !run.outcome.is_cut => {
+                run.outcome.is_cut = self.passes_with_skipping_clock(&run)?;
+            }
+            // `measure` follows the default schedule.
+            Ending::OnlyTimers if self.is_measured && !run.schedule.plan.is_patient => {}
+            _ => return Ok(run),
         }
-        run.outcome.is_cut = self.passes_with_skipping_clock(&run)?;
         let record = self.record_of(&run.schedule.plan, &run);
-        // An accepted livelock may recur in every other sample.
-        if judge(&record) != Judgement::Failed || self.has_livelock {
+        // An accepted hang may recur in every other sample.
+        if judge(&record) != Judgement::Failed || self.has_endless_schedule {
             return Ok(run);
         }
-        let mut unlimited = run.schedule.clone();
-        unlimited.plan.limit_shift = NO_LIMIT_SHIFT;
-        let divisor = if run.outcome.was_waiting {
-            WAITING_DIVISOR
-        } else {
-            1
+
+        let outcome = &run.outcome;
+        let polls = outcome.usage.n_idle_waits * STEPS_PER_POLL_MAX > outcome.n_steps;
+        let divisor = match outcome.was_waiting || polls {
+            true => WAITING_DIVISOR,
+            false => 1,
         };
-        unlimited.plan.work_max = self.budget.steps.div_ceil(divisor);
-        let unlimited = self.run_uncounted(&unlimited)?;
-        if unlimited.ending != Ending::Passed || self.has_vanished(&run)? {
-            self.has_livelock = true;
-            return Ok(run);
+        let mut patient = run.schedule.clone();
+        (patient.plan.limit_shift, patient.plan.is_patient) = (NO_LIMIT_SHIFT, true);
+        patient.plan.work_max = self.budget.steps.div_ceil(divisor);
+        let patient = self.run_uncounted(&patient)?;
+        if patient.ending == Ending::Passed && !self.has_vanished(&run)? {
+            self.allow_for(&patient);
+            if patient.outcome.now_ns > WAIT_MAX_NS {
+                self.coverage.rare_wait = Some(Duration::from_nanos(patient.outcome.now_ns));
+            }
+            return Ok(patient);
         }
-        self.allow_for(&unlimited);
-        Ok(unlimited)
+        if patient.ending == Ending::Steps && polls && self.passes_after_leap(&run)? {
+            self.note_undecided(&patient);
+            return Err(Halt::CutOff(TruncationReason::MayRepeat));
+        }
+        self.has_endless_schedule = true;
+        Ok(run)
+    }
+
+    /// Returns `true` if a distant deadline ends an execution whose ticks are too many to follow.
+    fn passes_after_leap(&mut self, run: &Run) -> Result<bool, Halt> {
+        let mut leaping = run.schedule.clone();
+        leaping.plan.leaps = true;
+        leaping.plan.steps_max = run.outcome.n_steps;
+        Ok(self.run_uncounted(&leaping)?.ending == Ending::Passed)
     }
 
     /// Pays for a pass that was longer than expected, and lets later executions take as long.

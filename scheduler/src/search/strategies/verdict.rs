@@ -83,6 +83,8 @@ pub(super) struct Coverage {
     pub(super) spins_in_set_up: bool,
     /// The virtual time for which the test waits, if that would usually count as a hang.
     pub(super) long_wait: Option<Duration>,
+    /// The same, if only some schedules do.
+    pub(super) rare_wait: Option<Duration>,
     /// The lines of a loop that a timer ends, with the steps of a usual execution and of a prolonged one.
     pub(super) timed_loop: Option<(Listing, [u64; 2])>,
     /// The message of a panic after which the test has not ended within the budget.
@@ -482,6 +484,7 @@ impl Search<'_> {
         notes.extend(self.coverage.long_loop.clone().map(of_loop));
         notes.extend(self.costly_call());
         notes.extend(self.coverage.long_wait.map(Note::LongWait));
+        notes.extend(self.coverage.rare_wait.map(Note::RareWait));
         notes.extend(
             self.coverage
                 .timed_loop
