@@ -138,9 +138,14 @@ fn a_lease_whose_ticker_is_too_fast_to_follow_is_no_hang() {
         expired.recv().unwrap();
     }
     #[test] fn for_a_day() { await_lease(1) }
-    #[test] fn for_ever() { await_lease(99_999) }"#;
+    #[test] fn for_ever() { await_lease(99_999) }
+    #[test] fn twice() {
+        thread::spawn(|| loop { thread::sleep(Duration::from_millis(10)) });
+        for _ in 0..2 { thread::sleep(Duration::from_secs(3_600)) }
+    }"#;
     explore("fast-ticker", tests, &[SMALL])
         .assert_exit(1, "test for_a_day ... not explored")
+        .assert_exit(1, "test twice ... not explored")
         .assert_exit(1, "test for_ever ... FAILED");
 }
 
@@ -317,6 +322,7 @@ fn a_deadline_that_few_schedules_wait_for_is_no_hang() {
     fn poll(is_done: &AtomicBool, period: Duration) { while !is_done.load(SeqCst) { thread::sleep(period) } }
     #[test] fn polls_slowly() { if_cold(|it| poll(it, Duration::from_millis(10))) }
     #[test] fn polls_fast() { if_cold(|it| poll(it, Duration::from_micros(100))) }
+    #[test] fn only_sleeps() { if_cold(|_| ()) }
     #[test] fn waits_for_poller() {
         if_cold(|it| thread::scope(|scope| drop(scope.spawn(|| poll(it, Duration::from_millis(500))))))
     }";
@@ -326,12 +332,12 @@ fn a_deadline_that_few_schedules_wait_for_is_no_hang() {
     let run = scratch.run(&["test", "--explore", "--pairs=0"]);
     assert_eq!(
         run.out.matches("only after a very long wait").count(),
-        2,
+        3,
         "{}",
         run.out
     );
     run.assert_exit(4, "polls_fast ... not explored (it keeps running")
-        .assert_exit(4, "2 passed");
+        .assert_exit(4, "3 passed");
 }
 
 #[test]

@@ -69,7 +69,20 @@ mod tests {
         while count.load(SeqCst) != 2 { time::sleep(SECOND / 1_000).await }
     }
     #[tokio::test(start_paused = true)]
-    async fn racy_hang_beside_a_ticker() {
+    async fn racy_hang_that_yields() {
+        tokio::spawn(async { loop { time::sleep(SECOND).await } });
+        let count = Arc::new(AtomicU32::new(0));
+        for own in [count.clone(), count.clone()] { tokio::spawn(async move { add(&own) }); }
+        while count.load(SeqCst) != 2 { tokio::task::yield_now().await }
+    }
+    #[tokio::test(start_paused = true)]
+    async fn racy_hang_before_a_long_sleep() {
+        hang_beside_a_ticker().await;
+        time::sleep(1_100 * SECOND).await
+    }
+    #[tokio::test(start_paused = true)]
+    async fn racy_hang_beside_a_ticker() { hang_beside_a_ticker().await }
+    async fn hang_beside_a_ticker() {
         tokio::spawn(async { loop { time::sleep(SECOND).await } });
         let queue = Arc::new(Queue::default());
         let other = queue.clone();
@@ -175,7 +188,10 @@ fn a_race_between_tasks_is_found_and_named() {
         let test = result(&format!("racy_{name}"));
         assert!(test["failure"]["story"]["race"].is_object(), "{test}");
     }
-    assert_eq!(result("racy_hang_that_polls")["outcome"], "failed");
+    for name in ["that_polls", "that_yields", "before_a_long_sleep"] {
+        let test = result(&format!("racy_hang_{name}"));
+        assert_eq!(test["outcome"], "failed", "{test}");
+    }
 }
 
 #[test]

@@ -180,12 +180,18 @@ impl Execution {
         }
     }
 
-    /// Notes whether a busy thread has long kept a paused clock from a timer.
+    /// Notes whether a thread outside the runtime has long kept a paused clock from a timer. A busy task, or the test's
+    /// own future, would stop tokio's clock too.
     pub(super) fn note_held_clock(&mut self) {
+        let is_outside = |thread: &usize| {
+            let top = self.top(*thread);
+            top.has_user && top.task == 0 && !self.is_test_thread(*thread)
+        };
         let outcome = &self.shared.outcome;
         self.shared.outcome.has_held_clock = outcome.is_clock_paused
             && self.clock.jump_step < outcome.n_steps / 2
-            && self.next_deadline_ns().is_some();
+            && self.next_deadline_ns().is_some()
+            && self.roster.runnable().iter().any(is_outside);
     }
 
     /// Lets the time of one step pass.

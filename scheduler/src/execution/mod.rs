@@ -123,6 +123,7 @@ pub(crate) struct Execution {
     /// The number of objects and I/O calls in the early part of the set-up.
     n_early_uses: Option<u64>,
     watchdog: waits::Watchdog,
+    leaps: waits::Leaps,
     window: repetition::Window,
     heap: heap::Heap,
     pub(crate) clock: Clock,
@@ -207,6 +208,7 @@ impl Execution {
             n_waits: 0,
             next_check_of_work: 0,
             watchdog: waits::Watchdog::default(),
+            leaps: waits::Leaps::default(),
             window: repetition::Window::default(),
             heap: heap::Heap::default(),
             clock: Clock::new(plan.seed),

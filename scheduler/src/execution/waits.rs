@@ -15,6 +15,9 @@ const TIMERS_MAX: u32 = 1_000;
 const NEVER_NS: u64 = 86_400 * 1_000_000_000;
 /// The time for which the test's thread may wait under a patient plan.
 pub(crate) const PATIENT_WAIT_MAX_NS: u64 = 2 * NEVER_NS;
+/// The number of leaps in which a probe covers that time, and of the timers between two.
+const N_LEAPS: u64 = 16;
+const TIMERS_PER_LEAP: u64 = 50;
 /// The number of steps that a wait for a timer counts as, because it takes about as long.
 const TIMER_STEPS: u64 = 50;
 /// The real time for which an execution waits for the world outside before it gives up, and before it
@@ -32,6 +35,14 @@ pub(super) struct Watchdog {
     since_ns: u64,
     /// The number of timers that were waited for since then.
     n_timers: u32,
+}
+
+/// The leaps of the clock so far.
+#[derive(Default)]
+pub(super) struct Leaps {
+    n_done: u64,
+    /// The number of the execution's waits for a timer at the last one.
+    n_idle_waits: u64,
 }
 
 impl Execution {
@@ -272,11 +283,8 @@ impl Execution {
             return;
         }
         let is_stalled = self.is_stalled();
-        let is_half_way =
-            (1..2 * self.shared.outcome.n_steps).contains(&self.shared.plan.steps_max);
-        if (is_stalled || is_half_way) && std::mem::take(&mut self.shared.plan.leaps) {
-            self.sleep_until(now_ns + PATIENT_WAIT_MAX_NS);
-            return self.reset_watchdog();
+        if self.shared.plan.leaps && self.leap_if_due(is_stalled) {
+            return;
         }
 
         let cycle = self.shared.outcome.cycle;
@@ -331,6 +339,27 @@ impl Execution {
             None if is_stalled => self.stop(Stop::OnlyTimers),
             None => self.stop(Stop::Deadlock),
         }
+    }
+
+    /// Moves the clock on by a part of the patient wait, and returns `true` if it has. One wait may follow another.
+    fn leap_if_due(&mut self, is_stalled: bool) -> bool {
+        let (plan, outcome) = (&self.shared.plan, &self.shared.outcome);
+        let n_idle_waits = outcome.usage.n_idle_waits;
+        let is_due = match self.leaps.n_done {
+            0 => is_stalled || (1..2 * outcome.n_steps).contains(&plan.steps_max),
+            N_LEAPS => false,
+            _ => n_idle_waits >= self.leaps.n_idle_waits + TIMERS_PER_LEAP,
+        };
+        if is_due {
+            let n_done = self.leaps.n_done + 1;
+            self.leaps = Leaps {
+                n_done,
+                n_idle_waits,
+            };
+            self.sleep_until(self.clock.now_ns + PATIENT_WAIT_MAX_NS / N_LEAPS);
+            self.reset_watchdog();
+        }
+        is_due
     }
 
     /// Returns `true` if the test has waited for so long, while timers fired, that it counts as hanging.

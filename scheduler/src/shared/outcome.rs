@@ -94,7 +94,7 @@ pub(crate) struct Outcome {
     pub(crate) starts_paused: bool,
     /// `true` if virtual time stands in for the paused clock of a runtime.
     pub(crate) is_clock_paused: bool,
-    /// `true` if a busy thread has kept that clock from a timer, up to a limit on steps.
+    /// `true` if a thread outside the runtime has kept that clock from a timer, up to a limit on steps.
     pub(crate) has_held_clock: bool,
     /// `true` if the execution has ended where the test's own thread pauses or advances tokio's clock.
     pub(crate) has_steered_clock: bool,

@@ -15,7 +15,7 @@ const CHECKPOINTS: [u64; 27] = [
     1_000, 1_250, 1_500, 2_000, 3_000,
 ];
 /// The least number of whole or partial runs of a test that has call sites left.
-const N_UNSWEPT_RUNS: u64 = 20;
+pub(crate) const N_UNSWEPT_RUNS: u64 = 20;
 /// The work without a new order after which a search ends.
 const STALE_WORK: u64 = 80_000;
 

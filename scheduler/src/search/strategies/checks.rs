@@ -240,6 +240,11 @@ impl Search<'_> {
                 false => &mut self.longest,
             };
             *longest = record.longest.max(Some(run.outcome.n_steps));
+            if !record.is_late && !record.seen.has(Seen::SPED_UP) {
+                let now_ns = run.outcome.now_ns;
+                let (least_ns, most_ns) = self.coverage.pass_times_ns.unwrap_or((now_ns, now_ns));
+                self.coverage.pass_times_ns = Some((least_ns.min(now_ns), most_ns.max(now_ns)));
+            }
         }
         match judge(&record) {
             Judgement::Complete => self.totals.n_complete += 1,

@@ -7,8 +7,10 @@
 
 use super::plans::{N_EXTREME, N_OPENING};
 use super::sweep::Sweep;
+use super::undecided::OVERDUE_FACTOR;
 use super::{Halt, Search};
 use crate::search::base::token::Schedule;
+use crate::search::executor::budget::N_UNSWEPT_RUNS;
 use crate::search::executor::run::{Ending, Run};
 use crate::shared::{Plan, Ranking, Seen, Strategy};
 
@@ -30,6 +32,10 @@ impl Search<'_> {
         }
         let (spent, n_truncated, work_max) = (self.spent(), self.totals.n_truncated, self.work_max);
         let n_sampled = std::mem::take(&mut self.coverage.n_sampled);
+        // On one thread, tokio has kept the time.
+        if self.coverage.rare_wait().is_none() {
+            self.coverage.pass_times_ns = None;
+        }
         self.sample_paused(first)?;
 
         // The pass claims nothing about the part of the test that no execution with workers has reached.
@@ -56,17 +62,28 @@ impl Search<'_> {
         // `None` until an execution has come to a call that a task could interrupt.
         let mut may_interrupt = None;
         self.work_max = share;
-        let is_patient = self.waits_long(first)?;
+        let (serial, is_patient) = self.run_serially(first)?;
+        let mut opening_work = (self.budget.steps / OPENING_DIVISOR).max(OPENING_WORK_MIN);
+        // If passes fit, only a hang takes more, and it must get far enough to be followed.
+        if serial.ending == Ending::Passed && serial.outcome.work() <= opening_work {
+            opening_work = opening_work.max(2 * OVERDUE_FACTOR * serial.outcome.work());
+        }
 
         for n_sampled in 0..given.unwrap_or(N_SAMPLES_MAX) {
             let is_spent = self.oracle.runs.work >= until;
             self.work_max = match is_spent {
-                true => (self.budget.steps / OPENING_DIVISOR).max(OPENING_WORK_MIN),
-                false => share,
+                true => opening_work,
+                false => share.max(opening_work),
+            };
+            let n_least = match self.has_unswept_sites() {
+                true => N_UNSWEPT_RUNS,
+                false => N_OPENING,
             };
             self.coverage.n_sampled = n_sampled;
             let plan = match self.sweep.next().filter(|_| self.is_past_opening()) {
-                _ if self.coverage.needs_one_thread || (is_spent && n_sampled >= N_OPENING) => {
+                _ if self.coverage.needs_one_thread => break,
+                _ if is_spent && n_sampled >= n_least => {
+                    self.note_unswept_sites();
                     break;
                 }
                 Some((sites, policy)) => self.draw_sweep(first, sites, policy),
@@ -93,28 +110,27 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Returns `true` if the test seems to hang beside its timers even while its tasks never overlap. It has passed on one
-    /// thread, where tokio keeps the time, so it only waits for long.
-    fn waits_long(&mut self, first: &Run) -> Result<bool, Halt> {
-        let plan = Plan {
+    /// Runs the test with workers whose tasks never overlap, and tells whether it needs patience. It has passed on one
+    /// thread, where tokio keeps the time, so if it seems to hang beside its timers it only waits for long.
+    fn run_serially(&mut self, first: &Run) -> Result<(Run, bool), Halt> {
+        let mut plan = Plan {
             strategy: Strategy::Ranked(Ranking::Serial),
             keeps_workers: true,
             work_max: self.work_max,
             ..with_workers(first.schedule.plan, false)
         };
-        let work = self.oracle.runs.work;
-        let run = self
-            .oracle
-            .run(&Schedule::of(plan))
-            .ok_or(Halt::OutOfTime)?;
-        self.oracle.runs.work = work;
+        let mut run = self.run_uncounted(&Schedule::of(plan))?;
+        if run.ending == Ending::OnlyTimers && !plan.is_patient {
+            plan.is_patient = true;
+            run = self.run_uncounted(&Schedule::of(plan))?;
+        }
         // Each timer costs more steps with workers, so the pass on one thread is no measure for a livelock.
         let n_steps = match run.ending {
             Ending::OnlyTimers | Ending::Steps => self.work_max,
             _ => run.outcome.n_steps,
         };
         self.longest = self.longest.max(Some(n_steps));
-        Ok(run.ending == Ending::OnlyTimers || first.schedule.plan.is_patient)
+        Ok((run, plan.is_patient))
     }
 
     /// Returns `false` if the test fails as soon as whole tasks may overtake its calls. It then relies on its head start,

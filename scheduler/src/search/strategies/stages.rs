@@ -428,18 +428,28 @@ impl Search<'_> {
         Ok(run)
     }
 
+    /// Counts the call sites that a sweep has not come to, when its budget is spent.
+    pub(super) fn note_unswept_sites(&mut self) {
+        if self.has_unswept_sites() {
+            let shared = self.oracle.runs.server.shared();
+            let n_sites = shared.met_gaps.count_without(&shared.stalled_gaps);
+            self.coverage.n_unswept_sites = Some(n_sites);
+        }
+    }
+
+    pub(super) fn has_unswept_sites(&self) -> bool {
+        self.budget.n_executions.is_none() && matches!(self.sweep.next(), Some((Sites::Gaps, _)))
+    }
+
     /// Notes whether a larger budget would help, and halts a search that has too few whole executions.
     fn check_explored(&mut self) -> Result<(), Halt> {
         let spent = self.spent();
         let is_spent = self
             .stage
             .is_some_and(|stage| self.budget.is_spent(stage, spent, self.novel));
-        let is_unswept = is_spent
-            && self.budget.n_executions.is_none()
-            && matches!(self.sweep.next(), Some((Sites::Gaps, _)));
-        let shared = self.oracle.runs.server.shared();
-        self.coverage.n_unswept_sites =
-            is_unswept.then(|| shared.met_gaps.count_without(&shared.stalled_gaps));
+        if is_spent {
+            self.note_unswept_sites();
+        }
         self.totals.wants_more =
             is_spent && (self.sweep.next().is_some() || !spent.is_long_after(self.novel));
 

@@ -3,13 +3,10 @@
 //! It may have been cut in the middle of a hang, or hang only because its clock was sped up. Dropping it would let a
 //! long test pass with a bug that fails its short form. One that seems to run for ever may only have more work to do.
 
-use std::time::Duration;
-
 use super::checks::limit_shift_for;
 use super::stages::{NO_LIMIT_SHIFT, UNCOUNTED_FACTOR};
 use super::verdict::TruncationReason;
 use super::{Halt, Search};
-use crate::execution::WAIT_MAX_NS;
 use crate::search::base::notes::Note;
 use crate::search::base::token::Schedule;
 use crate::search::executor::judge::{Judgement, judge};
@@ -18,7 +15,7 @@ use crate::search::executor::symptom;
 use crate::shared::Seen;
 
 /// The factor by which a sample with a paused clock must outlast the passes, since its own budget may cut any.
-const OVERDUE_FACTOR: u64 = 4;
+pub(super) const OVERDUE_FACTOR: u64 = 4;
 /// The part of `--steps` for which an endless schedule is followed if its threads mostly wait, since most of those are real.
 const WAITING_DIVISOR: u64 = 4;
 /// The most steps between two waits for a timer in a loop that only polls. A round of tokio takes hundreds.
@@ -97,9 +94,6 @@ impl Search<'_> {
         let patient = self.run_uncounted(&patient)?;
         if patient.ending == Ending::Passed && !self.has_vanished(&run)? {
             self.allow_for(&patient);
-            if patient.outcome.now_ns > WAIT_MAX_NS {
-                self.coverage.rare_wait = Some(Duration::from_nanos(patient.outcome.now_ns));
-            }
             return Ok(patient);
         }
         if patient.ending == Ending::Steps && polls && self.passes_after_leap(&run)? {

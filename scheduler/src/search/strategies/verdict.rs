@@ -7,6 +7,7 @@ use super::Search;
 use super::stress_loop::N_THOROUGH;
 use super::systematic::Searched;
 use crate::busy_calls::{BusyCalls, Computation};
+use crate::execution::WAIT_MAX_NS;
 use crate::explore_result::{ExploreResult, SearchEnd};
 use crate::json::json;
 use crate::search::base::notes::{Listing, NONDETERMINISM, Note};
@@ -14,6 +15,9 @@ use crate::search::base::places;
 use crate::search::base::protocol::{self, Conclusion};
 use crate::search::executor::runs::Runs;
 use crate::shared::{CodeAddresses, Rest, Seen};
+
+/// The factor by which one schedule must take longer than another to be worth a warning.
+const RARE_WAIT_FACTOR: u64 = 10;
 
 /// The things that a systematic search does not vary.
 const NOT_VARIED: [Seen; 12] = [
@@ -83,8 +87,8 @@ pub(super) struct Coverage {
     pub(super) spins_in_set_up: bool,
     /// The virtual time for which the test waits, if that would usually count as a hang.
     pub(super) long_wait: Option<Duration>,
-    /// The same, if only some schedules do.
-    pub(super) rare_wait: Option<Duration>,
+    /// The least and the most virtual time that a pass has taken at the normal pace.
+    pub(super) pass_times_ns: Option<(u64, u64)>,
     /// The lines of a loop that a timer ends, with the steps of a usual execution and of a prolonged one.
     pub(super) timed_loop: Option<(Listing, [u64; 2])>,
     /// The message of a panic after which the test has not ended within the budget.
@@ -216,6 +220,13 @@ impl TruncationReason {
 }
 
 impl Coverage {
+    /// Returns the time of a pass that would usually count as a hang, if others are far quicker.
+    pub(super) fn rare_wait(&self) -> Option<Duration> {
+        let (least_ns, most_ns) = self.pass_times_ns?;
+        (most_ns > WAIT_MAX_NS.max(least_ns.saturating_mul(RARE_WAIT_FACTOR)))
+            .then(|| Duration::from_nanos(most_ns))
+    }
+
     pub(super) fn is_complete(&self) -> bool {
         self.searched == Searched::All
             && !self.has_native_code
@@ -484,7 +495,7 @@ impl Search<'_> {
         notes.extend(self.coverage.long_loop.clone().map(of_loop));
         notes.extend(self.costly_call());
         notes.extend(self.coverage.long_wait.map(Note::LongWait));
-        notes.extend(self.coverage.rare_wait.map(Note::RareWait));
+        notes.extend(self.coverage.rare_wait().map(Note::RareWait));
         notes.extend(
             self.coverage
                 .timed_loop

@@ -76,7 +76,9 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
     plan.strategy = Strategy::Ranked(Ranking::Serial);
     plan.is_parallel = true;
     if is_livelock {
-        plan.steps_max = well_past(&kept) + LIVELOCK_FACTOR * kept.outcome.n_steps;
+        // Each timer costs far more steps with workers.
+        plan.steps_max = (well_past(&kept) + LIVELOCK_FACTOR * kept.outcome.n_steps)
+            .max(failed.outcome.n_steps / 2);
     }
     let mut moved = oracle.run(&Schedule::of(plan))?;
     // Two tasks that share a thread-local may have had the luck to get one worker.
