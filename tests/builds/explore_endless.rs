@@ -340,6 +340,59 @@ fn a_deadline_that_few_schedules_wait_for_is_no_hang() {
         .assert_exit(4, "3 passed");
 }
 
+/// A lost update, beside a busy wait that speeds the clock up.
+const BUSY_WAIT: &str = "
+fn is_lost() -> bool {
+    let n = AtomicU64::new(0);
+    thread::scope(|scope| for _ in 0..2 { scope.spawn(|| n.store(n.load(SeqCst) + 1, SeqCst)); });
+    n.into_inner() != 2
+}
+fn count_for(millis: u64) {
+    let (is_over, n_rounds) = (AtomicBool::new(false), AtomicU64::new(0));
+    thread::scope(|scope| {
+        scope.spawn(|| { thread::sleep(Duration::from_millis(millis)); is_over.store(true, SeqCst) });
+        while !is_over.load(SeqCst) { n_rounds.fetch_add(1, SeqCst); }
+    });
+}";
+
+#[test]
+fn a_failure_under_a_fast_clock_is_never_green() {
+    let tests = "
+    #[test] fn aborts() { let is_lost = is_lost(); count_for(60); if is_lost { std::process::abort() } }
+    #[test] fn asserts_late() { let is_lost = is_lost(); count_for(20_000); assert!(!is_lost) }
+    #[test] fn is_sound() { is_lost(); count_for(60) }";
+    let scratch = Scratch::with_warm_target("endless-fast-clock");
+    (scratch.package(&format!("{HEAD}{tests}{BUSY_WAIT}")))
+        .write("interlock.toml", "stress-loop = false");
+    (scratch.run(&["test", "--explore", "--pairs=0", SMALL]))
+        .assert_exit(1, "test aborts ... FAILED")
+        .assert_exit(
+            1,
+            "asserts_late ... not explored (it fails with a fast clock",
+        )
+        .assert_exit(1, "test is_sound ... ok");
+}
+
+#[test]
+fn an_accepted_hang_that_keeps_running_leaves_the_budget_to_other_bugs() {
+    let tests = "
+    #[test] fn polls() {
+        let is_done = AtomicBool::new(!is_lost());
+        while !is_done.load(SeqCst) { thread::sleep(Duration::from_millis(5)) }
+        let total = Mutex::new(0);
+        thread::scope(|scope| for _ in 0..2 { scope.spawn(|| { *total.lock().unwrap() += 1 }); });
+        assert_eq!(*total.lock().unwrap(), 2);
+    }";
+    let scratch = Scratch::with_warm_target("endless-accepted");
+    let explore = |tests: &str, more: &[&str]| {
+        scratch.package(&format!("{HEAD}{tests}{BUSY_WAIT}"));
+        scratch.run(&[&["test", "--explore"], more].concat())
+    };
+    explore(tests, &["--accept"]).assert_exit(0, "accepted (fails");
+    let split = "let seen = *total.lock().unwrap(); *total.lock().unwrap() = seen + 1";
+    explore(&tests.replace("*total.lock().unwrap() += 1", split), &[]).assert_exit(1, "left: 1");
+}
+
 #[test]
 fn a_wait_beside_heartbeats_that_outlasts_the_search_is_named() {
     let tests = "#[test] fn waits() { let (_done, result) = mpsc::channel::<()>(); start(); result.recv().unwrap() }";

@@ -18,7 +18,7 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 16] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 15] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
     ("local-tasks", ", with tasks on one thread"),
@@ -34,7 +34,6 @@ const LIMITS_OF_A_PASS: [(&str, &str); 16] = [
     ("no-io-uring", ", without io_uring"),
     ("no-loop", ", without a stress loop"),
     ("real-timeout", ", but a run on the real clock timed out"),
-    ("hurried-failure", ", but one with a fast clock failed"),
     ("rare-wait", ", but one only after a very long wait"),
     ("ran-alone", ", apart from the other tests"),
     ("cut-loop", ", but the stress loop was cut short"),
@@ -142,32 +141,27 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
 /// Returns the things that the search of a passing or accepted test has left out, each with its topic and its words.
 pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String)> {
     let result = &test.result;
-    let cut = ("cut-executions", format!(", {} cut short", result.n_cut));
     let is_accepted_failure = test.is_accepted && result.outcome == TestOutcome::Failed;
-    if let Some(failure) = result.run.failure.as_ref().filter(|_| is_accepted_failure) {
-        let failures = counted(failure.n_untraced as usize, "failure");
-        let untraced = ("untraced", format!(", {failures} not traced to a race"));
-        let untraced = (failure.n_untraced > 0).then_some(untraced);
-        return Vec::from_iter(
-            untraced
-                .into_iter()
-                .chain((result.n_cut > 0).then_some(cut)),
-        );
-    }
-    if !result.has_passed() {
+    if !result.has_passed() && !is_accepted_failure {
         return Vec::new();
     }
     let noted = LIMITS_OF_A_PASS
         .into_iter()
-        .filter(|(topic, _)| has_note(test, topic));
+        .filter(|(topic, _)| result.has_passed() && has_note(test, topic));
     let mut limits = Vec::from_iter(noted.map(|(topic, words)| (topic, words.to_owned())));
-    limits.extend(has_note(test, "cut-executions").then_some(cut));
-    let n_sites = test.result.n_unswept_sites() as usize;
+    let n_untraced = result.run.failure.as_ref().map_or(0, |it| it.n_untraced);
+    if n_untraced > 0 {
+        let failures = counted(n_untraced as usize, "failure");
+        limits.push(("untraced", format!(", {failures} not traced to a race")));
+    }
+    // A failure has no notes on its search.
+    if has_note(test, "cut-executions") || (is_accepted_failure && result.n_cut > 0) {
+        limits.push(("cut-executions", format!(", {} cut short", result.n_cut)));
+    }
+    let n_sites = result.n_unswept_sites() as usize;
     if n_sites > 0 {
-        limits.push((
-            "unswept-sites",
-            format!(", {} left", counted(n_sites, "call site")),
-        ));
+        let sites = counted(n_sites, "call site");
+        limits.push(("unswept-sites", format!(", {sites} left")));
     }
     limits
 }
@@ -263,7 +257,6 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     }
     for topic in [
         "real-timeout",
-        "hurried-failure",
         "rare-wait",
         "cut-loop",
         "costly-call",

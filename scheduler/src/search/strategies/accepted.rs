@@ -65,6 +65,20 @@ impl Search<'_> {
         true
     }
 
+    /// Gives back the cost of an accepted hang that kept running, or a few of those would use up the search. All of them
+    /// together may cost `--steps` more.
+    pub(super) fn refund_hang(&mut self, run: &Run) {
+        let runs = &mut self.oracle.runs;
+        let keeps_running = matches!(run.ending, Ending::Steps | Ending::OnlyTimers);
+        if keeps_running && self.refunded_work < self.budget.steps {
+            self.refunded_work += run.outcome.work();
+            runs.work = runs.work.saturating_sub(run.outcome.work());
+            runs.counted_steps = runs
+                .counted_steps
+                .saturating_sub(run.outcome.counted_steps());
+        }
+    }
+
     /// Samples a test whose default schedule has an accepted failure, and injects faults into one that passes.
     pub(super) fn sample_past(&mut self, failed: &Run) -> Result<(), Halt> {
         let seen = failed.outcome.seen;

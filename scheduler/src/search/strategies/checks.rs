@@ -43,6 +43,7 @@ impl Search<'_> {
             Err(Halt::Failed(run)) => match self.real_failure((*run).clone())? {
                 Some(real) if self.is_measured && self.put_aside(&real, false) => {
                     self.totals.n_complete += 1;
+                    self.refund_hang(&real);
                     Ok(real)
                 }
                 Some(real) => Err(Halt::Failed(Box::new(real))),
@@ -111,15 +112,21 @@ impl Search<'_> {
         steady.plan.work_max = limits.work_max;
         steady.plan.counted_steps_max = limits.counted_steps_max;
         let was_working = run.outcome.seen.has(Seen::CLOCK_SKEW);
+        let has_pass = self.longest.is_some();
+        if has_pass && !was_working {
+            // A partial run has too little work to tell.
+            steady.plan.work_max = limits.work_max.max(self.budget.steps);
+        }
         if !(was_working && run.schedule.plan.is_unlimited) {
             steady.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
         }
+        let work_max = steady.plan.work_max;
         let steady = self.oracle.run(&steady).ok_or(Halt::OutOfTime)?;
         if steady.ending == Ending::Passed && self.has_vanished(&run)? {
             return Ok(run);
         }
         self.needs_steady_clock |= steady.ending == Ending::Passed;
-        let is_out_of_work = (1..=steady.outcome.work()).contains(&limits.work_max)
+        let is_out_of_work = (1..=steady.outcome.work()).contains(&work_max)
             || (1..=steady.outcome.counted_steps()).contains(&limits.counted_steps_max);
         Ok(match steady.ending {
             Ending::Passed => Run {
@@ -128,7 +135,8 @@ impl Search<'_> {
                 ..steady
             },
             Ending::Failed(_) if was_working => steady,
-            Ending::Steps if is_out_of_work => {
+            // Otherwise `decide` gives it more.
+            Ending::Steps if is_out_of_work && !(has_pass && was_working) => {
                 self.coverage.hurried_failure.get_or_insert(message);
                 steady
             }

@@ -101,6 +101,8 @@ struct Search<'a> {
     /// `true` once the default schedule has run, whose failure may be retried with more patience.
     is_measured: bool,
     put_aside: Vec<accepted::PutAside>,
+    /// The work of accepted hangs that the budget does not count.
+    refunded_work: u64,
     suspects: Suspects,
 }
 
@@ -141,6 +143,7 @@ pub(super) fn search(oracle: Oracle<'_>) {
         has_endless_schedule: false,
         is_measured: false,
         put_aside: Vec::new(),
+        refunded_work: 0,
         suspects: Suspects::default(),
     };
     let result = if settings.search.is_dry_run {

@@ -234,6 +234,10 @@ impl Search<'_> {
                 return Err(Halt::Failed(Box::new(cut)));
             }
         }
+        if run.ending == Ending::Passed {
+            // The pace was the cause.
+            self.coverage.hurried_failure = None;
+        }
         if run.outcome.forked_work > 0 {
             self.set_up = Some(SharedSetUp {
                 seed: plan.seed,

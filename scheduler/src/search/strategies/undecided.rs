@@ -9,7 +9,7 @@ use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::search::base::notes::Note;
 use crate::search::base::token::Schedule;
-use crate::search::executor::judge::{Judgement, judge};
+use crate::search::executor::judge::{Judgement, LIVELOCK_FACTOR, judge};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom;
 use crate::shared::Seen;
@@ -22,7 +22,7 @@ const WAITING_DIVISOR: u64 = 4;
 const STEPS_PER_POLL_MAX: u64 = 2_000;
 
 impl Search<'_> {
-    /// Returns an execution that decides a sample. If there is none, the verdict or the result line says so.
+    /// Returns an execution that decides a sample. If there is none, the test is not explored.
     pub(super) fn decide(&mut self, run: Run) -> Result<Run, Halt> {
         let Some(longest) = self.longest.filter(|_| self.is_undecided(&run)) else {
             return Ok(run);
@@ -35,16 +35,20 @@ impl Search<'_> {
         longer.plan.work_max = self.budget.steps.saturating_mul(UNCOUNTED_FACTOR);
 
         let mut endless = None;
-        // A failed assertion has had this chance already.
-        let tries_steady_clock = run.outcome.seen.has(Seen::CLOCK_SKEW)
-            && !matches!(run.ending, Ending::Failed(_))
-            && !self.needs_fast_clock;
-        if tries_steady_clock {
+        let has_failed = run.ending != Ending::Steps;
+        if run.outcome.seen.has(Seen::CLOCK_SKEW) && (has_failed || !self.needs_fast_clock) {
             let mut steady = longer.clone();
             steady.plan.has_steady_clock = true;
+            // A busy wait before the failure may take millions of steps at that pace.
+            if has_failed {
+                steady.plan.limit_shift = NO_LIMIT_SHIFT;
+            }
             let steady = self.run_uncounted(&steady)?;
             if steady.ending != Ending::Steps {
-                self.needs_steady_clock = true;
+                match steady.outcome.n_steps <= LIVELOCK_FACTOR * longest {
+                    true => self.needs_steady_clock = true,
+                    false => self.oracle.runs.work += steady.outcome.work(),
+                }
                 return Ok(steady);
             }
             endless = Some(steady);
@@ -129,6 +133,7 @@ impl Search<'_> {
         (is_meant_to_end || run.ending != Ending::Steps)
             && !record.seeks_cycle
             && self.coverage.endless_schedule.is_none()
+            && self.coverage.hurried_failure.is_none()
             && judge(&record) == Judgement::Truncated
             && !record.is_late
             && !record.is_unlucky()
@@ -139,7 +144,7 @@ impl Search<'_> {
         if run.ending == Ending::Steps {
             let lines = self.busy_lines(run.outcome.busy_calls);
             self.coverage.endless_schedule = Some(Note::EndlessSchedule(lines));
-        } else if self.coverage.hurried_failure.is_none() {
+        } else {
             let output = self.oracle.runs.server.output();
             let message = symptom::message(run, &output, &self.settings.test);
             self.coverage.hurried_failure = Some(message);

@@ -140,6 +140,8 @@ pub(super) enum TruncationReason {
     Threads,
     /// An execution has not ended, and may never do so.
     MayRepeat,
+    /// An execution has failed while its clock was sped up, and has not ended at the normal pace.
+    Hurried,
     /// Another process or a foreign thread wakes the test's threads.
     Outside,
     TaskOrder,
@@ -171,6 +173,9 @@ impl TruncationReason {
             TruncationReason::Steps | TruncationReason::Work(_) => "steps".into(),
             TruncationReason::Threads => "threads".into(),
             TruncationReason::MayRepeat => "it keeps running, and may never end".into(),
+            TruncationReason::Hurried => {
+                "it fails with a fast clock, and is too long for the normal one".into()
+            }
             TruncationReason::Outside => gap(coverage),
             TruncationReason::TaskOrder => {
                 "the order of tasks on one thread was not explored".into()
@@ -283,6 +288,7 @@ impl Search<'_> {
         match () {
             () if seen.has(Seen::FOREIGN_THREAD) => Some(TruncationReason::Outside),
             () if self.coverage.open_panic.is_some() => Some(TruncationReason::Steps),
+            () if self.coverage.hurried_failure.is_some() => Some(TruncationReason::Hurried),
             () if self.coverage.endless_schedule.is_some() => Some(TruncationReason::MayRepeat),
             () => has_fixed_order.then_some(TruncationReason::TaskOrder),
         }
