@@ -261,6 +261,7 @@ fn an_accepted_race_survives_an_edit_of_its_function_but_hides_no_new_one() {
     explore(SERVER, &["--accept"]).assert_exit(0, "1 accepted");
     let logged = edited(payment, &format!("println!(\"paying\");\n{payment}"));
     explore(&logged, &["--seed=1"]).assert_exit(0, "accepted (fails)");
+    explore(&logged, &["--executions=10"]).assert_exit(0, "(fails, in only 10 executions");
     explore(&logged, &["--steps=30000"]).assert_exit(0, "not traced to a race)");
 
     explore(&lost_payment, &[]).assert_exit(1, "between `self.paid.load(SeqCst)`");

@@ -138,15 +138,19 @@ fn a_lease_whose_ticker_is_too_fast_to_follow_is_no_hang() {
         expired.recv().unwrap();
     }
     #[test] fn for_a_day() { await_lease(1) }
-    #[test] fn for_ever() { await_lease(99_999) }
-    #[test] fn twice() {
-        thread::spawn(|| loop { thread::sleep(Duration::from_millis(10)) });
-        for _ in 0..2 { thread::sleep(Duration::from_secs(3_600)) }
-    }"#;
+    #[test] fn for_ever() { await_lease(99_999) }"#;
     explore("fast-ticker", tests, &[SMALL])
         .assert_exit(1, "test for_a_day ... not explored")
-        .assert_exit(1, "test twice ... not explored")
         .assert_exit(1, "test for_ever ... FAILED");
+}
+
+#[test]
+fn two_long_waits_in_a_row_are_no_hang() {
+    let tests = "#[test] fn backs_off() {
+        thread::spawn(|| loop { thread::sleep(Duration::from_millis(10)) });
+        for _ in 0..2 { thread::sleep(Duration::from_secs(3_600)) }
+    }";
+    explore("two-waits", tests, &[]).assert_exit(4, "test backs_off ... not explored");
 }
 
 #[test]
@@ -386,7 +390,7 @@ fn an_accepted_hang_that_keeps_running_leaves_the_budget_to_other_bugs() {
     let scratch = Scratch::with_warm_target("endless-accepted");
     let explore = |tests: &str, more: &[&str]| {
         scratch.package(&format!("{HEAD}{tests}{BUSY_WAIT}"));
-        scratch.run(&[&["test", "--explore"], more].concat())
+        scratch.run(&[&["test", "--explore", SMALL], more].concat())
     };
     explore(tests, &["--accept"]).assert_exit(0, "accepted (fails");
     let split = "let seen = *total.lock().unwrap(); *total.lock().unwrap() = seen + 1";

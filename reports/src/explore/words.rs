@@ -42,6 +42,9 @@ const LIMITS_OF_A_PASS: [(&str, &str); 15] = [
 /// The number of cut executions that only try to reach a test's end.
 const N_ATTEMPTS: u64 = 2;
 
+/// The number of executions below which the search past an accepted failure is thin.
+const N_FEW_EXECUTIONS: u64 = 20;
+
 /// The parts of a test's account.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Extent {
@@ -149,6 +152,10 @@ pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String
         .into_iter()
         .filter(|(topic, _)| result.has_passed() && has_note(test, topic));
     let mut limits = Vec::from_iter(noted.map(|(topic, words)| (topic, words.to_owned())));
+    if is_accepted_failure && (2..N_FEW_EXECUTIONS).contains(&result.n_complete) {
+        let words = format!(", in only {} executions", result.n_complete);
+        limits.push(("few-executions", words));
+    }
     let n_untraced = result.run.failure.as_ref().map_or(0, |it| it.n_untraced);
     if n_untraced > 0 {
         let failures = counted(n_untraced as usize, "failure");

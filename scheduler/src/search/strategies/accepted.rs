@@ -2,10 +2,11 @@
 //!
 //! Such a failure is put aside, and is reported only if the rest of the search has passed.
 
+use super::stages::UNCOUNTED_FACTOR;
 use super::{Halt, Search};
 use crate::accepted_failure::AcceptedFailure;
 use crate::explore_request::FURTHER_FAILURES_MAX;
-use crate::search::executor::budget::Stage;
+use crate::search::executor::budget::{Spent, Stage};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
 use crate::search::triage::{failure, further, nearby};
@@ -65,17 +66,15 @@ impl Search<'_> {
         true
     }
 
-    /// Gives back the cost of an accepted hang that kept running, or a few of those would use up the search. All of them
-    /// together may cost `--steps` more.
-    pub(super) fn refund_hang(&mut self, run: &Run) {
+    /// Gives back all that an accepted hang which kept running has cost since `before`, or a few of those would use up the
+    /// search. There is a limit to that too.
+    pub(super) fn refund_hang(&mut self, run: &Run, before: Spent) {
         let runs = &mut self.oracle.runs;
         let keeps_running = matches!(run.ending, Ending::Steps | Ending::OnlyTimers);
-        if keeps_running && self.refunded_work < self.budget.steps {
-            self.refunded_work += run.outcome.work();
-            runs.work = runs.work.saturating_sub(run.outcome.work());
-            runs.counted_steps = runs
-                .counted_steps
-                .saturating_sub(run.outcome.counted_steps());
+        if keeps_running && self.refunded_work < self.budget.steps.saturating_mul(UNCOUNTED_FACTOR)
+        {
+            self.refunded_work += runs.work.saturating_sub(before.work);
+            (runs.work, runs.counted_steps) = (before.work, before.counted_steps);
         }
     }
 

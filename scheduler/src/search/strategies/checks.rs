@@ -29,6 +29,7 @@ impl Search<'_> {
             let work_max = self.budget.steps.div_ceil(HOLDING_DIVISOR);
             schedule.plan.work_max = self.work_max.min(work_max);
         }
+        let before = self.spent();
         let run = self.run_without_runaway(&schedule)?;
         let run = self.retry_with_steady_clock(run, &schedule.plan)?;
         let run = match run.schedule.plan.has_steady_clock == schedule.plan.has_steady_clock {
@@ -43,7 +44,7 @@ impl Search<'_> {
             Err(Halt::Failed(run)) => match self.real_failure((*run).clone())? {
                 Some(real) if self.is_measured && self.put_aside(&real, false) => {
                     self.totals.n_complete += 1;
-                    self.refund_hang(&real);
+                    self.refund_hang(&real, before);
                     Ok(real)
                 }
                 Some(real) => Err(Halt::Failed(Box::new(real))),
