@@ -237,6 +237,8 @@ pub(crate) struct Plan {
     pub(crate) watches_call: bool,
     /// `true` if the test may wait for days while timers fire.
     pub(crate) is_patient: bool,
+    /// The number of times that this wait is doubled, for a test that has paused its clock to afford a longer one.
+    pub(crate) patience_shift: u8,
     /// `true` if the clock leaps on by two days, from where a wait would count as a hang or after half of `steps_max`. Only a probe does that, so no token has it.
     pub(crate) leaps: bool,
     /// The number of times that the time slice of a policy is doubled.

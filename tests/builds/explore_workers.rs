@@ -32,13 +32,20 @@ mod tests {
     use tokio::time::{self, Duration};
 
     const SECOND: Duration = Duration::from_secs(1);
+    const DAY: Duration = Duration::from_secs(86_400);
 
-    async fn two_tasks_add() {
+    async fn two_tasks_add() { two_tasks_add_before(async {}).await }
+    async fn two_tasks_add_before(wait: impl std::future::Future) {
+        let has_lost_one = two_tasks_lose_one().await;
+        wait.await;
+        assert!(!has_lost_one);
+    }
+    async fn two_tasks_lose_one() -> bool {
         let count = Arc::new(AtomicU32::new(0));
         for task in [count.clone(), count.clone()].map(|own| tokio::spawn(async move { add(&own) })) {
             task.await.unwrap();
         }
-        assert_eq!(count.load(SeqCst), 2);
+        count.load(SeqCst) == 1
     }
     fn runtime() -> Runtime { Builder::new_current_thread().build().unwrap() }
     fn run(test: impl std::future::Future<Output = ()>) { runtime().block_on(test) }
@@ -101,6 +108,20 @@ mod tests {
         tokio::spawn(async { loop { time::sleep(SECOND).await } });
         time::sleep(1_100 * SECOND).await;
         two_tasks_add().await
+    }
+    #[tokio::test(start_paused = true)]
+    async fn racy_before_a_year() { two_tasks_add_before(time::sleep(365 * DAY)).await }
+    #[tokio::test(start_paused = true)]
+    async fn racy_before_ticks() { two_tasks_add_before(tick(1_200, DAY / 300)).await }
+    #[tokio::test(start_paused = true)]
+    async fn racy_hang_beside_a_far_timer() {
+        tokio::spawn(time::sleep(Duration::MAX));
+        if two_tasks_lose_one().await { std::future::pending().await }
+    }
+    #[tokio::test(start_paused = true)]
+    async fn rarely_waits_for_weeks() { if two_tasks_lose_one().await { tick(1_100, DAY / 24).await } }
+    async fn tick(n_ticks: u32, period: Duration) {
+        tokio::spawn(async move { for _ in 0..n_ticks { time::sleep(period).await } }).await.unwrap()
     }
     #[test]
     fn racy_in_a_helpers_runtime() { run(two_tasks_add()) }
@@ -182,13 +203,20 @@ fn a_race_between_tasks_is_found_and_named() {
         "hang_beside_a_ticker",
         "and_expensive",
         "after_a_long_sleep",
+        "before_a_year",
+        "before_ticks",
         "in_a_helpers_runtime",
         "beside_another_threads_local_set",
     ] {
         let test = result(&format!("racy_{name}"));
         assert!(test["failure"]["story"]["race"].is_object(), "{test}");
     }
-    for name in ["that_polls", "that_yields", "before_a_long_sleep"] {
+    for name in [
+        "that_polls",
+        "that_yields",
+        "before_a_long_sleep",
+        "beside_a_far_timer",
+    ] {
         let test = result(&format!("racy_hang_{name}"));
         assert_eq!(test["outcome"], "failed", "{test}");
     }
@@ -229,6 +257,7 @@ fn a_test_that_may_rely_on_one_thread_passes_and_says_what_was_not_varied() {
     for (name, not_varied) in [
         ("in_the_products_runtime", json!(["local-tasks"])),
         ("yields_in_a_helpers_runtime", json!([])),
+        ("rarely_waits_for_weeks", json!(["rare-wait"])),
         ("on_a_further_thread", json!(["local-tasks"])),
         ("beside_a_local_set", json!(["local-tasks"])),
         ("paused_beside_a_local_set", json!(["local-tasks"])),

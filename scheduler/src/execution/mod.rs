@@ -56,7 +56,7 @@ use sampler::Sampler;
 pub(crate) use scenario::{add_call_event, run_scenario};
 pub(crate) use threads::{CHOICES_MAX, LONG_CHOICES, Wait, step_if_due, step_outside, yield_now};
 use threads::{Pause, Thread};
-pub(crate) use waits::{PATIENT_WAIT_MAX_NS, WAIT_MAX_NS};
+pub(crate) use waits::{PATIENCE_SHIFT_MAX, PATIENT_WAIT_MAX_NS, WAIT_MAX_NS};
 pub(crate) use wall_clock::default_day;
 
 use crate::shared::{Actor, CallName, EventKind, Plan, Recording, Seen, Shared, Site, Stop};

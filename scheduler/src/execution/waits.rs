@@ -15,6 +15,10 @@ const TIMERS_MAX: u32 = 1_000;
 const NEVER_NS: u64 = 86_400 * 1_000_000_000;
 /// The time for which the test's thread may wait under a patient plan.
 pub(crate) const PATIENT_WAIT_MAX_NS: u64 = 2 * NEVER_NS;
+/// The time that a paused clock may reach: a century. Tokio jumps to any deadline, and takes 30 years for "never".
+const PAUSED_TIME_MAX_NS: u64 = 36_500 * NEVER_NS;
+/// The number of times that a plan may double the patient wait, to nearly that.
+pub(crate) const PATIENCE_SHIFT_MAX: u8 = 14;
 /// The number of leaps in which a probe covers that time, and of the timers between two.
 const N_LEAPS: u64 = 16;
 const TIMERS_PER_LEAP: u64 = 50;
@@ -267,11 +271,12 @@ impl Execution {
         let is_futile = !is_open && self.count_futile_retry();
 
         let now_ns = self.clock.now_ns;
-        let deadline_ns = self
-            .next_deadline_ns()
-            .filter(|deadline_ns| !is_futile && deadline_ns.saturating_sub(now_ns) <= NEVER_NS);
-        // Tokio's paused clock jumps to any deadline, however far. It waits for a blocking task, even one
-        // that is blocked, and for nothing outside.
+        let latest_ns = match self.shared.outcome.is_clock_paused {
+            true => 2 * PAUSED_TIME_MAX_NS,
+            false => now_ns.saturating_add(NEVER_NS),
+        };
+        let deadline_ns = (self.next_deadline_ns()).filter(|it| !is_futile && *it <= latest_ns);
+        // Tokio's paused clock waits for a blocking task, even one that is blocked, and for nothing outside.
         if self.next_deadline_ns().is_some()
             && (deadline_ns.is_none() || is_open || self.awaits_blocking_task())
         {
@@ -365,12 +370,16 @@ impl Execution {
     /// Returns `true` if the test has waited for so long, while timers fired, that it counts as hanging.
     fn is_stalled(&self) -> bool {
         let waited_ns = self.clock.now_ns - self.watchdog.since_ns;
+        let longest_ns = match self.shared.outcome.is_clock_paused {
+            true => PAUSED_TIME_MAX_NS,
+            false => 7 * NEVER_NS,
+        };
         let limit_ns = match self.shared.plan.is_patient {
-            true => PATIENT_WAIT_MAX_NS,
+            true => PATIENT_WAIT_MAX_NS << self.shared.plan.patience_shift,
             false => WAIT_MAX_NS,
         };
         (self.watchdog.n_timers >= TIMERS_MAX && waited_ns >= limit_ns)
-            || waited_ns > 7 * NEVER_NS
+            || waited_ns > longest_ns
             || (self.shared.plan.hang_after_ns).is_some_and(|limit_ns| waited_ns > limit_ns)
     }
 

@@ -167,7 +167,7 @@ impl Note {
             Note::NotShrunk(cut) => ("not-shrunk", format!("a smaller scenario may fail too: that search {cut}")),
             Note::NotAllFailures => ("not-all-failures", "the search for further failures was cut short; raise --time-limit, --steps or --executions".into()),
             Note::KeptOrder => ("kept-order", "tasks on one thread ran only in tokio's own order, as your settings ask".into()),
-            Note::OneThread => ("one-thread", "the tasks stayed on one thread, because the test fails whenever they run on others, as with a thread-local or a wait of many days; their order was still varied".into()),
+            Note::OneThread => ("one-thread", "the tasks stayed on one thread, because the test fails whenever they run on others, as with a thread-local; their order was still varied".into()),
             Note::PausedClock => ("one-thread", "the tasks stayed on one thread, because the test steers tokio's paused clock, or uses real time beside it; their order was still varied".into()),
             Note::WorkersInPart => ("workers-in-part", "the tasks had workers only until the test steered tokio's paused clock, used real time or a blocking task beside it, or had run very long on it; after that only their order was varied".into()),
             Note::HeadStart => ("head-start", "no task interrupted the calls that the test makes itself, because it fails whenever one overtakes them; spawn both sides of a race".into()),

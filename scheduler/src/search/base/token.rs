@@ -10,14 +10,15 @@
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
 //! After the `o`, `g` marks a build of several members together, `t` varies the time of day, and `w` lets a program wait for ever. `v` ends an execution whose state
 //! repeats, `p` lets a test wait for days, `m` mutes loggers, `k` is the plan's `keeps_workers`, `i` its
-//! `interrupts_calls`, `h` its `watches_call`, `q` its `shares_thread_locals`, and `l` with a digit is the plan's `slice_shift`.
+//! `interrupts_calls`, `h` its `watches_call`, `q` its `shares_thread_locals`, `l` with a digit is the plan's `slice_shift`,
+//! and `y` with a hexadecimal digit its `patience_shift`.
 //! Then comes a scenario, between `s` and `_`; one with the long timeout begins with `S`.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
 //! points count, and `t` if the test tolerates faults. A fault is `<kind><index>.<variant>`.
 //! Without `m`, the points are counted as if a module such as `load_test` were test code.
 
-use crate::execution::SLICE_SHIFT_MAX;
+use crate::execution::{PATIENCE_SHIFT_MAX, SLICE_SHIFT_MAX};
 use crate::faults::{Fault, FaultKind, FaultPlan};
 use crate::script::Scenario;
 use crate::shared::{
@@ -106,15 +107,13 @@ impl Schedule {
         } else {
             ""
         };
-        let slice = match self.plan.slice_shift {
-            0 => String::new(),
-            shift => format!("l{shift}"),
-        };
+        let slice = format_shift('l', self.plan.slice_shift);
+        let wait = format_shift('y', self.plan.patience_shift);
         let scenario = format_scenario(&self.plan.scenario);
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{members}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{locals}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{members}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{locals}{slice}{wait}{scenario}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -151,7 +150,8 @@ impl Schedule {
         let (interrupts_calls, seed) = letter(&[(true, 'i')], seed).unwrap_or((false, seed));
         let (watches_call, seed) = letter(&[(true, 'h')], seed).unwrap_or((false, seed));
         let (shares_thread_locals, seed) = letter(&[(true, 'q')], seed).unwrap_or((false, seed));
-        let (slice_shift, seed) = split_slice_shift(seed)?;
+        let (slice_shift, seed) = split_shift('l', SLICE_SHIFT_MAX, seed)?;
+        let (patience_shift, seed) = split_shift('y', PATIENCE_SHIFT_MAX, seed)?;
         let (scenario, seed) = split_scenario(seed)?;
         let (set_up_seed, seed) = match seed.split_once('+') {
             Some((set_up, seed)) => (Some(u64::from_str_radix(set_up, 16).ok()?), seed),
@@ -173,6 +173,7 @@ impl Schedule {
             watches_call,
             shares_thread_locals,
             slice_shift,
+            patience_shift,
             emulation,
             numbers,
             day,
@@ -229,13 +230,17 @@ fn split_policy_and_shift(mode: &str) -> Option<(&str, Policy, u8)> {
     Some((letters, Policy::RoundRobin, shift))
 }
 
-fn split_slice_shift(seed: &str) -> Option<(u8, &str)> {
-    let Some(rest) = seed.strip_prefix('l') else {
+fn format_shift(letter: char, shift: u8) -> String {
+    String::from_iter((shift > 0).then(|| format!("{letter}{shift:x}")))
+}
+
+fn split_shift(letter: char, shift_max: u8, seed: &str) -> Option<(u8, &str)> {
+    let Some(rest) = seed.strip_prefix(letter) else {
         return Some((0, seed));
     };
     let (digit, rest) = rest.split_at_checked(1)?;
-    let shift = digit.parse().ok();
-    Some((shift.filter(|it| (1..=SLICE_SHIFT_MAX).contains(it))?, rest))
+    let shift = u8::from_str_radix(digit, 16).ok();
+    Some((shift.filter(|it| (1..=shift_max).contains(it))?, rest))
 }
 
 fn format_scenario(plan: &ScenarioPlan) -> String {
@@ -396,6 +401,7 @@ mod tests {
                 watches_call: random.one_in(2),
                 shares_thread_locals: random.one_in(2),
                 slice_shift: random.among(&[0, 3, SLICE_SHIFT_MAX]),
+                patience_shift: random.among(&[0, 1, PATIENCE_SHIFT_MAX]),
                 is_parallel,
                 may_pause_clock: is_parallel && random.one_in(2),
                 is_unlimited: random.one_in(2),

@@ -6,9 +6,11 @@
 //! virtual time only jumps. They end where the test could tell, as at its first `advance` or `pause`.
 
 use super::plans::{N_EXTREME, N_OPENING};
+use super::stages::UNCOUNTED_FACTOR;
 use super::sweep::Sweep;
 use super::undecided::OVERDUE_FACTOR;
 use super::{Halt, Search};
+use crate::execution::{PATIENCE_SHIFT_MAX, PATIENT_WAIT_MAX_NS};
 use crate::search::base::token::Schedule;
 use crate::search::executor::budget::N_UNSWEPT_RUNS;
 use crate::search::executor::run::{Ending, Run};
@@ -22,6 +24,26 @@ const WORK_DIVISOR: u64 = 8;
 /// The work of each sample of the opening that exceeds that: a part of `--steps`, and enough to start the workers.
 const OPENING_DIVISOR: u64 = 32;
 const OPENING_WORK_MIN: u64 = 20_000;
+
+/// The time for which an execution may wait while timers fire, as its plan has it.
+#[derive(Clone, Copy)]
+struct Patience {
+    is_needed: bool,
+    shift: u8,
+}
+
+impl Patience {
+    /// Returns twice what an execution has needed. More would only delay the verdict on a hang.
+    fn of(run: &Run) -> Patience {
+        let is_needed = run.schedule.plan.is_patient;
+        let n_waits = (2 * run.outcome.now_ns).div_ceil(PATIENT_WAIT_MAX_NS);
+        let shift = n_waits.next_power_of_two().ilog2() as u8;
+        Patience {
+            is_needed,
+            shift: shift.min(run.schedule.plan.patience_shift),
+        }
+    }
+}
 
 impl Search<'_> {
     pub(super) fn search_paused_with_workers(&mut self, first: &Run) -> Result<(), Halt> {
@@ -61,13 +83,23 @@ impl Search<'_> {
         self.sweep = Sweep::default();
         // `None` until an execution has come to a call that a task could interrupt.
         let mut may_interrupt = None;
-        self.work_max = share;
-        let (serial, is_patient) = self.run_serially(first)?;
+        self.work_max = share.max(self.budget.steps);
+        let serial = self.run_serially(first)?;
+        let patience = Patience::of(&serial);
         let mut opening_work = (self.budget.steps / OPENING_DIVISOR).max(OPENING_WORK_MIN);
         // If passes fit, only a hang takes more, and it must get far enough to be followed.
         if serial.ending == Ending::Passed && serial.outcome.work() <= opening_work {
             opening_work = opening_work.max(2 * OVERDUE_FACTOR * serial.outcome.work());
         }
+        // The assertions may come after a long wait, so the opening reaches them, as far as that is affordable.
+        let whole_work = 2 * serial.outcome.work();
+        let n_whole = match serial.ending {
+            Ending::Passed | Ending::NeedsCurrentThread => {
+                let affordable = self.budget.steps.saturating_mul(UNCOUNTED_FACTOR);
+                N_OPENING.min(affordable / serial.outcome.work().max(1))
+            }
+            _ => 0,
+        };
 
         for n_sampled in 0..given.unwrap_or(N_SAMPLES_MAX) {
             let is_spent = self.oracle.runs.work >= until;
@@ -75,6 +107,9 @@ impl Search<'_> {
                 true => opening_work,
                 false => share.max(opening_work),
             };
+            if n_sampled < n_whole {
+                self.work_max = self.work_max.max(whole_work);
+            }
             let n_least = match self.has_unswept_sites() {
                 true => N_UNSWEPT_RUNS,
                 false => N_OPENING,
@@ -90,10 +125,7 @@ impl Search<'_> {
                 None if n_sampled >= given.unwrap_or(N_SAMPLES) => break,
                 None => self.draw_plan(first),
             };
-            let plan = Plan {
-                is_patient,
-                ..with_workers(plan, may_interrupt == Some(true))
-            };
+            let plan = with_workers(plan, patience, may_interrupt == Some(true));
             let run = self.run_and_check(&Schedule::of(plan))?;
             self.n_choices[plan.granularity as usize] = run.outcome.n_choices;
             self.sweep.note(&plan, run.outcome.n_new_stalls);
@@ -103,25 +135,25 @@ impl Search<'_> {
             if run.ending == Ending::NeedsCurrentThread && has_no_use_for_workers {
                 break;
             } else if run.outcome.has_kept_head_start && may_interrupt.is_none() {
-                may_interrupt = Some(self.bears_interruptions(first, is_patient)?);
+                may_interrupt = Some(self.bears_interruptions(first, patience)?);
             }
         }
         self.coverage.needs_head_start = may_interrupt == Some(false);
         Ok(())
     }
 
-    /// Runs the test with workers whose tasks never overlap, and tells whether it needs patience. It has passed on one
-    /// thread, where tokio keeps the time, so if it seems to hang beside its timers it only waits for long.
-    fn run_serially(&mut self, first: &Run) -> Result<(Run, bool), Halt> {
+    /// Runs the test with workers whose tasks never overlap. It has passed on one thread, where tokio keeps the
+    /// time, so if it seems to hang beside its timers it only waits for long.
+    fn run_serially(&mut self, first: &Run) -> Result<Run, Halt> {
         let mut plan = Plan {
             strategy: Strategy::Ranked(Ranking::Serial),
             keeps_workers: true,
             work_max: self.work_max,
-            ..with_workers(first.schedule.plan, false)
+            ..with_workers(first.schedule.plan, Patience::of(first), false)
         };
         let mut run = self.run_uncounted(&Schedule::of(plan))?;
-        if run.ending == Ending::OnlyTimers && !plan.is_patient {
-            plan.is_patient = true;
+        if run.ending == Ending::OnlyTimers {
+            (plan.is_patient, plan.patience_shift) = (true, PATIENCE_SHIFT_MAX);
             run = self.run_uncounted(&Schedule::of(plan))?;
         }
         // Each timer costs more steps with workers, so the pass on one thread is no measure for a livelock.
@@ -130,17 +162,16 @@ impl Search<'_> {
             _ => run.outcome.n_steps,
         };
         self.longest = self.longest.max(Some(n_steps));
-        Ok((run, plan.is_patient))
+        Ok(run)
     }
 
     /// Returns `false` if the test fails as soon as whole tasks may overtake its calls. It then relies on its head start,
     /// as one does that sends a message and counts the queue.
-    fn bears_interruptions(&mut self, first: &Run, is_patient: bool) -> Result<bool, Halt> {
+    fn bears_interruptions(&mut self, first: &Run, patience: Patience) -> Result<bool, Halt> {
         for idx in 0..N_EXTREME {
             let plan = Plan {
                 work_max: self.work_max,
-                is_patient,
-                ..with_workers(self.draw_extreme(first, idx), true)
+                ..with_workers(self.draw_extreme(first, idx), patience, true)
             };
             let run = self
                 .oracle
@@ -159,8 +190,10 @@ impl Search<'_> {
     }
 }
 
-fn with_workers(plan: Plan, interrupts_calls: bool) -> Plan {
+fn with_workers(plan: Plan, patience: Patience, interrupts_calls: bool) -> Plan {
     Plan {
+        is_patient: patience.is_needed,
+        patience_shift: patience.shift,
         is_parallel: true,
         may_pause_clock: true,
         interrupts_calls,

@@ -7,6 +7,7 @@ use super::checks::limit_shift_for;
 use super::stages::{NO_LIMIT_SHIFT, UNCOUNTED_FACTOR};
 use super::verdict::TruncationReason;
 use super::{Halt, Search};
+use crate::execution::PATIENCE_SHIFT_MAX;
 use crate::search::base::notes::Note;
 use crate::search::base::token::Schedule;
 use crate::search::executor::judge::{Judgement, LIVELOCK_FACTOR, judge};
@@ -94,6 +95,9 @@ impl Search<'_> {
         };
         let mut patient = run.schedule.clone();
         (patient.plan.limit_shift, patient.plan.is_patient) = (NO_LIMIT_SHIFT, true);
+        if outcome.is_clock_paused {
+            patient.plan.patience_shift = PATIENCE_SHIFT_MAX;
+        }
         patient.plan.work_max = self.budget.steps.div_ceil(divisor);
         let patient = self.run_uncounted(&patient)?;
         if patient.ending == Ending::Passed && !self.has_vanished(&run)? {
