@@ -113,7 +113,9 @@ impl Search<'_> {
     pub(super) fn with_accepted(&mut self, result: Result<(), Halt>) -> Result<(), Halt> {
         let has_passed = match result {
             Ok(()) | Err(Halt::Saturated) => self.lack_of_verdict().is_none(),
-            Err(Halt::PassedOnce(_) | Halt::OnlyChildrenRace) => true,
+            Err(Halt::PassedOnce(_) | Halt::OnlyChildrenRace) => {
+                self.coverage.open_failure().is_none()
+            }
             Err(_) => false,
         };
         let is_told = has_passed || self.settings.search.accepts_all;

@@ -232,6 +232,15 @@ impl Coverage {
             .then(|| Duration::from_nanos(most_ns))
     }
 
+    /// Returns the reason why an execution that went wrong has been neither confirmed nor excused.
+    pub(super) fn open_failure(&self) -> Option<TruncationReason> {
+        match () {
+            () if self.open_panic.is_some() => Some(TruncationReason::Steps),
+            () if self.hurried_failure.is_some() => Some(TruncationReason::Hurried),
+            () => (self.endless_schedule.as_ref()).map(|_| TruncationReason::MayRepeat),
+        }
+    }
+
     pub(super) fn is_complete(&self) -> bool {
         self.searched == Searched::All
             && !self.has_native_code
@@ -287,10 +296,8 @@ impl Search<'_> {
             && !self.oracle.runs.keeps_order();
         match () {
             () if seen.has(Seen::FOREIGN_THREAD) => Some(TruncationReason::Outside),
-            () if self.coverage.open_panic.is_some() => Some(TruncationReason::Steps),
-            () if self.coverage.hurried_failure.is_some() => Some(TruncationReason::Hurried),
-            () if self.coverage.endless_schedule.is_some() => Some(TruncationReason::MayRepeat),
-            () => has_fixed_order.then_some(TruncationReason::TaskOrder),
+            () => (self.coverage.open_failure())
+                .or(has_fixed_order.then_some(TruncationReason::TaskOrder)),
         }
     }
 
@@ -330,6 +337,9 @@ impl Search<'_> {
 
     /// Returns the verdict of a search that the test does not need, for a reason.
     pub(super) fn passed_once(&mut self, reason: Note, end: SearchEnd) -> Conclusion {
+        if let Some(failure) = self.coverage.open_failure() {
+            return self.cut_off(&failure);
+        }
         let mut notes = vec![reason];
         notes.extend(
             self.coverage
