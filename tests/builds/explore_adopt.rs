@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #25466fbb", "races #1a1cf1ed", "races #a5a3e8d8"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb", "races #9190ad67", "races #b68ebdf3", "races #b7f777bc", "races #e1a58156"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -262,7 +262,7 @@ fn an_accepted_race_survives_an_edit_of_its_function_but_hides_no_new_one() {
     let logged = edited(payment, &format!("println!(\"paying\");\n{payment}"));
     explore(&logged, &["--seed=1"]).assert_exit(0, "accepted (fails)");
     explore(&logged, &["--executions=10"]).assert_exit(0, "(fails, in only 10 executions");
-    explore(&logged, &["--steps=30000"]).assert_exit(0, "not traced to a race)");
+    explore(&logged, &["--steps=30000"]).assert_exit(0, "not traced to a listed race)");
 
     explore(&lost_payment, &[]).assert_exit(1, "between `self.paid.load(SeqCst)`");
     // This race interrupts no update.
@@ -273,6 +273,62 @@ fn an_accepted_race_survives_an_edit_of_its_function_but_hides_no_new_one() {
     explore(&late_price, &[]).assert_exit(1, "but now it races in another place");
     explore(&late_price, &["--accept"]).assert_exit(0, "1 accepted");
     explore(&late_price, &["--seed=2"]).assert_exit(0, "accepted (fails)");
+}
+
+#[test]
+fn an_accepted_race_hides_none_of_a_new_caller() {
+    let source = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+    fn bump(count: &AtomicU32) { count.store(count.load(SeqCst) + 1, SeqCst) }
+    fn serve(hits: &AtomicU32, paid: &AtomicU32) {
+        bump(hits);
+        paid.fetch_add(1, SeqCst);
+    }
+    #[test] fn totals() {
+        let (hits, paid) = (AtomicU32::new(0), AtomicU32::new(0));
+        std::thread::scope(|scope| for _ in 0..2 { scope.spawn(|| serve(&hits, &paid)); });
+        assert!(hits.into_inner() + paid.into_inner() == 4);
+    }";
+    let changed = source.replace("paid.fetch_add(1, SeqCst)", "bump(paid)");
+    check_new_race("explore-accept-new-caller", source, &changed);
+}
+
+#[test]
+fn an_accepted_order_hides_no_other_in_its_assertion() {
+    let source = "use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+    fn start(is_open: &AtomicBool, is_warm: &AtomicBool) -> bool {
+        is_warm.store(true, SeqCst);
+        std::thread::scope(|scope| {
+            let client = scope.spawn(|| {
+                let was_open = is_open.load(SeqCst);
+                was_open && is_warm.load(SeqCst)
+            });
+            is_open.store(true, SeqCst);
+            client.join().unwrap()
+        })
+    }
+    #[test] fn starts() { assert!(start(&false.into(), &false.into())) }";
+    let (open, warm) = (
+        "is_open.store(true, SeqCst);",
+        "is_warm.store(true, SeqCst);",
+    );
+    let changed = (source.replace(warm, "")).replace(open, &format!("{open}\n{warm}"));
+    check_new_race("explore-accept-new-order", source, &changed);
+}
+
+/// Checks that a test's accepted race covers it at any seed and after a harmless edit, but not once it has another.
+fn check_new_race(name: &str, source: &str, changed: &str) {
+    let scratch = Scratch::with_warm_target(name);
+    let explore = |source: &str, flag: &str| {
+        let _ = std::fs::remove_file(scratch.0.join(REGRESSIONS));
+        scratch.package(source);
+        scratch.run(&["test", "--explore", flag])
+    };
+    explore(source, "--accept").assert_exit(0, "1 accepted");
+    let logged = source.replacen("{\n", "{\nprintln!();\n", 1);
+    explore(&logged, "--seed=1").assert_exit(0, "accepted (fails)");
+    explore(changed, "--seed=1").assert_exit(1, "but now it races in another place");
+    explore(changed, "--accept").assert_exit(0, "1 accepted");
+    explore(changed, "--seed=2").assert_exit(0, "accepted (fails)");
 }
 
 #[test]

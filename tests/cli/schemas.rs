@@ -26,6 +26,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("explore-1.json", 8, "ad004aaef8a8dc8637da40305f09d2b8"),
     ("explore-1.json", 9, "a83a540103f25478fbfaa515e15c948f"),
     ("explore-1.json", 10, "18b6a16941ba9f39a096726e71b82fb1"),
+    ("explore-1.json", 11, "301613640176bbe0fbb6b176c43b49c5"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
     ("graph-change-1.json", 1, "f2e56ef1f6dffd41cddd4c48951a8ef1"),
     ("held-at-1.json", 1, "01ff21fb04632173ebc55801f3d58a75"),

@@ -159,7 +159,10 @@ pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String
     let n_untraced = result.run.failure.as_ref().map_or(0, |it| it.n_untraced);
     if n_untraced > 0 {
         let failures = counted(n_untraced as usize, "failure");
-        limits.push(("untraced", format!(", {failures} not traced to a race")));
+        limits.push((
+            "untraced",
+            format!(", {failures} not traced to a listed race"),
+        ));
     }
     // A failure has no notes on its search.
     if has_note(test, "cut-executions") || (is_accepted_failure && result.n_cut > 0) {

@@ -505,8 +505,11 @@ impl Execution {
     }
 
     pub(super) fn count_preemption(&mut self, thread: usize) {
-        let call = mix(0, self.top(thread).workspace_call.into());
+        let calls = self.threads[thread]
+            .frames
+            .chunk_by(|a, b| a.workspace_call == b.workspace_call);
+        let path = calls.fold(0, |path, it| mix(path, it[0].workspace_call.into()));
         self.shared.outcome.n_preemptions += 1;
-        self.shared.outcome.preempted_calls |= 1 << (call % u64::from(u128::BITS));
+        self.shared.outcome.preempted_calls |= 1 << (path % u64::from(u128::BITS));
     }
 }

@@ -38,7 +38,7 @@ pub(crate) struct Outcome {
     /// The number of steps at which more than one thread could run.
     pub(crate) n_choices: u64,
     pub(crate) n_preemptions: u32,
-    /// A bit for the hash of each call of the workspace in which a thread or task was preempted.
+    /// A bit for the hash of each call of the workspace, with its callers, in which a thread or task was preempted.
     pub(crate) preempted_calls: u128,
     pub(crate) n_panics: u32,
     pub(crate) n_decisions: usize,

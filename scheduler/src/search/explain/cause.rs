@@ -1,7 +1,7 @@
 //! The examination of a failed execution: it is traced and explained, and the result becomes a story and notes.
 //! A story has facts only; `reports` has the words.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::divergence::Nearest;
 use super::explanation::Explanation;
@@ -18,7 +18,7 @@ use crate::search::executor::run::{Ending, Run};
 use crate::search::oracles::{Oracle, faults};
 use crate::search::trace::frames::{Code, Frame};
 use crate::search::trace::reader::Branches;
-use crate::search::trace::resolved::{Action, TestResult, Trace};
+use crate::search::trace::resolved::{Action, Step, TestResult, Trace};
 use crate::search::trace::resolver::Resolver;
 use crate::shared::{Actor, Choice};
 
@@ -108,15 +108,19 @@ impl Cause {
 
     /// Returns `true` if a race on an object is confirmed.
     pub(crate) fn has_race_on_object(&self) -> bool {
-        let race = self.explanation.as_ref().and_then(|it| it.race);
-        race.is_some_and(|it| it.location.is_some())
+        self.racing_steps().is_some()
     }
 
-    /// Returns the calls in which somebody was when another took over, if the execution is traced.
-    pub(crate) fn interrupted_calls(&self) -> Option<BTreeSet<&Frame>> {
-        let pairs = self.explanation.as_ref()?.trace.steps.windows(2);
-        let switches = pairs.filter(|pair| pair[0].participant != pair[1].participant);
-        Some(switches.flat_map(|pair| pair[0].stack.iter()).collect())
+    /// Returns the trace of the failure, if it is not too long.
+    pub(crate) fn trace(&self) -> Option<&Trace> {
+        self.explanation.as_ref().map(|it| &it.trace)
+    }
+
+    /// Returns the early and the late step of a race on an object.
+    pub(crate) fn racing_steps(&self) -> Option<[&Step; 2]> {
+        let Explanation { trace, race, .. } = self.explanation.as_ref()?;
+        let race = race.filter(|it| it.location.is_some())?;
+        Some([race.early, race.late].map(|at| &trace.steps[at]))
     }
 
     /// Returns the ends of the update that the race interrupts, in the function that has both.

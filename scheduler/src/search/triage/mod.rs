@@ -7,6 +7,7 @@ pub(super) mod further;
 pub(super) mod nearby;
 pub(super) mod one_thread;
 mod pasted_test;
+mod race_fingerprints;
 pub(super) mod replay;
 pub(super) mod scenario;
 pub(super) mod simplify;
