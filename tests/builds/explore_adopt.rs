@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #25466fbb", "races #9190ad67", "races #b68ebdf3", "races #b7f777bc", "races #e1a58156"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb", "races #b68ebdf3", "races #d07acd24", "races #e1a58156"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -178,7 +178,7 @@ fn work() {
 }
 "#;
 
-/// A file switches on each lost update. Both end in one assertion, with one message.
+/// Both lost updates end in one assertion, with one message.
 const TWO_RACES: &str = r#"
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 fn hit(hits: &AtomicU32, is_racy: bool) {
@@ -188,7 +188,7 @@ fn pay(paid: &AtomicU32, is_racy: bool) {
     if is_racy { paid.store(paid.load(SeqCst) + 1, SeqCst) } else { paid.fetch_add(1, SeqCst); }
 }
 #[test] fn totals() {
-    let [known, new] = ["known", "new"].map(|file| std::path::Path::new(file).exists());
+    let [known, new] = [true, false];
     let (hits, paid) = (AtomicU32::new(0), AtomicU32::new(0));
     let serve = || { hit(&hits, known); pay(&paid, new) };
     std::thread::scope(|scope| { scope.spawn(serve); serve() });
@@ -199,14 +199,14 @@ fn pay(paid: &AtomicU32, is_racy: bool) {
 #[test]
 fn an_accepted_race_hides_no_other_in_its_assertion() {
     let scratch = Scratch::with_warm_target("explore-accept-one-of-two-races");
-    scratch.package(TWO_RACES).write("known", "");
+    scratch.package(TWO_RACES);
     let explore = |more: &[&str]| scratch.run(&[&["test", "--explore"], more].concat());
     explore(&["--accept"]).assert_exit(0, "1 accepted");
     let with_one_race = scratch.read(ACCEPTED);
     scratch.package(&format!("\n\n{TWO_RACES}"));
     explore(&["--seed=1"]).assert_exit(0, "1 accepted");
 
-    scratch.write("new", "");
+    scratch.package(&TWO_RACES.replace("[true, false]", "[true, true]"));
     explore(&[])
         .assert_exit(1, "between `paid.load(SeqCst)`")
         .assert_exit(1, "but now it races in another place");
@@ -290,6 +290,42 @@ fn an_accepted_race_hides_none_of_a_new_caller() {
     }";
     let changed = source.replace("paid.fetch_add(1, SeqCst)", "bump(paid)");
     check_new_race("explore-accept-new-caller", source, &changed);
+}
+
+#[test]
+fn an_accepted_race_hides_none_of_a_caller_that_loses_its_lock() {
+    let source = "use std::sync::{RwLock, atomic::{AtomicU32, Ordering::SeqCst}};
+    fn guard(lock: &RwLock<()>) -> impl Sized + '_ {
+        lock.write().unwrap()
+    }
+    fn bump(count: &AtomicU32) { count.store(count.load(SeqCst) + 1, SeqCst) }
+    fn serve(hits: &AtomicU32, paid: &AtomicU32, till: &RwLock<()>) {
+        bump(hits);
+        let _guard = guard(till);
+        bump(paid);
+    }
+    #[test] fn totals() {
+        let (hits, paid, till) = Default::default();
+        std::thread::scope(|scope| for _ in 0..2 { scope.spawn(|| serve(&hits, &paid, &till)); });
+        assert!(hits.into_inner() + paid.into_inner() == 4);
+    }";
+    let changed = source.replace("lock.write()", "lock.read()");
+    check_new_race("explore-accept-lost-lock", source, &changed);
+}
+
+#[test]
+fn unedited_code_stays_accepted_whichever_of_its_races_a_search_names() {
+    let scratch = Scratch::with_warm_target("explore-accept-unlisted-race");
+    let source = TWO_RACES.replace("false]", "std::path::Path::new(\"rare\").exists()]");
+    scratch.package(&source);
+    let explore = |flag: &str| scratch.run(&["test", "--explore", flag]);
+    explore("--accept").assert_exit(0, "1 accepted");
+    scratch
+        .write("rare", "")
+        .package(&format!("// Counters.\n{source}"));
+    explore("--seed=1").assert_exit(0, "not traced to a listed race)");
+    scratch.package(&format!("pub fn new() {{}}\n{source}"));
+    explore("--seed=1").assert_exit(1, "between `paid.load(SeqCst)`");
 }
 
 #[test]

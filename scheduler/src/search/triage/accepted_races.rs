@@ -21,7 +21,7 @@ const MESSAGES_MAX: usize = 12;
 /// with whatever is slow.
 const ORDERS_MAX: usize = 4;
 
-/// The fingerprint that accepts all those, and the failures whose race has no name. Each then counts as untraced.
+/// The fingerprint that accepts all those, and the failures whose race has no name.
 const OTHER_RACES: u32 = 0;
 
 /// The simplest of the accepted failures that a search has met.
@@ -46,7 +46,7 @@ pub(crate) struct NewRaces {
     pub(crate) fingerprints: BTreeSet<u32>,
     /// An execution that fails for the first one.
     pub(crate) first: Option<Run>,
-    /// The number of failures that may have a new race, since theirs is not known.
+    /// The number of failures that are accepted although their race is not known, or not listed.
     pub(crate) n_untraced: u32,
 }
 
@@ -101,12 +101,16 @@ impl Suspects {
         // An update's entries also cover the races in which it has another part.
         races.sort_by_key(|(_, race)| race.kind);
         for (run, race) in races {
+            if request.accepts_all {
+                new.fingerprints.insert(race.of_files);
+            }
             let is_known = |it: &u32| is_accepted(it) || new.fingerprints.contains(it);
-            if race.is_among(is_accepted) || race.may_be_update_among(is_known) {
+            if race.is_among(is_accepted) || race.may_be_among(Kind::Update, is_known) {
                 continue;
             }
+            let is_old = is_accepted(&race.of_files) && !request.accepts_all;
             let may_be_other = race.kind != Kind::Update && is_accepted(&OTHER_RACES);
-            if may_be_other || race.may_be_order_among(is_accepted) {
+            if is_old || may_be_other || race.may_be_among(Kind::Order, is_accepted) {
                 new.n_untraced += 1;
                 continue;
             }

@@ -1,13 +1,14 @@
 //! The numbers by which a file of accepted results knows a race.
 //!
-//! A race has one or two *call paths*, from the racing function to its outermost caller in the workspace. The callers count,
-//! because one helper may race for several objects. A path has two fingerprints. That of its statements survives edits
-//! of other lines. But which statements race varies with the schedule, so that of its functions' text stands for all of
-//! them, until one is edited.
+//! A race has one or two *call paths*, from the racing statement to its outermost caller in the workspace. The callers count,
+//! because one helper may race for several objects. A path's fingerprint survives edits of other statements.
+//!
+//! One bug can race on many paths, and no search names them all. So a failure also has the fingerprint of the files whose
+//! code it has run. While those are unedited, its race was there when the test was accepted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::failure_text::{bare_statement, function_name, without_comments};
+use crate::failure_text::{bare_statement, without_comments};
 use crate::hash::{hash_of, mix};
 use crate::search::base::places::Places;
 use crate::search::explain::cause::Cause;
@@ -24,53 +25,34 @@ pub(super) enum Kind {
     Unnamed,
 }
 
-/// The fingerprints of a frame or of a call path.
-#[derive(Clone, Copy)]
-struct Fingerprints {
-    functions: u32,
-    statements: u32,
-}
-
 /// The fingerprints of a failure's race.
 pub(super) struct RaceFingerprints {
     pub(super) kind: Kind,
-    /// Those that `--accept` writes for it.
+    /// Those that `--accept` writes for its paths.
     pub(super) entries: BTreeSet<u32>,
-    paths: Vec<Fingerprints>,
+    pub(super) of_files: u32,
+    /// Those that must be listed to accept it.
+    paths: Vec<u32>,
     /// Those of the calls that the execution interrupts, as a race of each kind would have them.
     interrupted: BTreeSet<(Kind, u32)>,
 }
 
-/// The maker of fingerprints, which reads each frame's source once.
+/// The maker of fingerprints, which reads each frame's statement once.
 #[derive(Default)]
 pub(super) struct Fingerprinter {
-    of_frames: BTreeMap<Frame, Fingerprints>,
-}
-
-impl Fingerprints {
-    fn both(self) -> [u32; 2] {
-        [self.functions, self.statements]
-    }
+    of_frames: BTreeMap<Frame, u32>,
 }
 
 impl RaceFingerprints {
     pub(super) fn is_among(&self, is_listed: impl Fn(&u32) -> bool) -> bool {
-        let has_entry = |path: &Fingerprints| path.both().iter().any(&is_listed);
-        self.kind != Kind::Unnamed && self.paths.iter().all(has_entry)
+        self.kind != Kind::Unnamed && self.paths.iter().all(is_listed)
     }
 
-    /// Returns `true` if the explanation may have missed a listed update. It has not if nobody has interrupted that.
-    pub(super) fn may_be_update_among(&self, is_listed: impl Fn(&u32) -> bool) -> bool {
-        self.kind != Kind::Update && self.interrupts(Kind::Update, is_listed)
-    }
-
-    /// Returns `true` if it may have missed a listed race of the other kind.
-    pub(super) fn may_be_order_among(&self, is_listed: impl Fn(&u32) -> bool) -> bool {
-        self.kind == Kind::Unnamed && self.interrupts(Kind::Order, is_listed)
-    }
-
-    fn interrupts(&self, kind: Kind, is_listed: impl Fn(&u32) -> bool) -> bool {
-        (self.interrupted.iter()).any(|(own, fingerprint)| *own == kind && is_listed(fingerprint))
+    /// Returns `true` if the explanation may have missed a listed race of a more telling kind. It has not if nobody has
+    /// interrupted that race's call.
+    pub(super) fn may_be_among(&self, kind: Kind, is_listed: impl Fn(&u32) -> bool) -> bool {
+        let mut interrupted = self.interrupted.iter();
+        kind < self.kind && interrupted.any(|(own, path)| *own == kind && is_listed(path))
     }
 }
 
@@ -82,40 +64,36 @@ impl Fingerprinter {
         cause: &Cause,
     ) -> Option<RaceFingerprints> {
         let trace = cause.trace()?;
-        // The paths that name the race, and those that name it if its parties swap roles.
-        let (mut kind, mut paths, mut mirrored) = (Kind::Unnamed, Vec::new(), Vec::new());
-        if let Some([early, late]) = cause.racing_steps() {
-            if let Some([first, second]) = cause.interrupted_update() {
-                let path = path_within(late, second)?;
-                mirrored.push([std::slice::from_ref(first), &path[1..]].concat());
-                mirrored.extend(path_within(early, second).map(<[Frame]>::to_vec));
-                (kind, paths) = (Kind::Update, vec![path]);
-            } else if let [Some(early), Some(late)] = [early, late].map(path_in_workspace) {
-                (kind, paths) = (Kind::Order, vec![early, late]);
-            }
-        }
-
-        let mut entries = BTreeSet::new();
-        for path in paths
-            .iter()
-            .copied()
-            .chain(mirrored.iter().map(Vec::as_slice))
-        {
-            entries.extend(self.of_path(places, kind, path).both());
-        }
-        // Another seed may find the same race below any caller that the function has today.
-        let racing = paths.iter().map(|path| &path[0]);
-        let others =
-            racing.flat_map(|it| trace.steps.iter().filter_map(|step| path_within(step, it)));
-        for path in BTreeSet::from_iter(others) {
-            entries.insert(self.of_path(places, kind, path).functions);
-        }
-        Some(RaceFingerprints {
-            kind,
-            entries,
-            paths: Vec::from_iter(paths.iter().map(|path| self.of_path(places, kind, path))),
+        let mut race = RaceFingerprints {
+            kind: Kind::Unnamed,
+            entries: BTreeSet::new(),
+            of_files: of_files(places, trace),
+            paths: Vec::new(),
             interrupted: self.of_interrupted_calls(places, trace),
-        })
+        };
+        let Some(steps @ [_, late]) = cause.racing_steps() else {
+            return Some(race);
+        };
+        if let Some(ends @ [_, second]) = cause.interrupted_update() {
+            race.kind = Kind::Update;
+            race.paths = vec![self.of_path(places, race.kind, second, callers_of(second, late)?)];
+            // If both parties are in that function, they may swap roles.
+            for callers in steps
+                .into_iter()
+                .filter_map(|step| callers_of(second, step))
+            {
+                (race.entries)
+                    .extend(ends.map(|end| self.of_path(places, race.kind, end, callers)));
+            }
+        } else if let [Some(early), Some(late)] = steps.map(path_in_workspace) {
+            race.kind = Kind::Order;
+            race.paths = Vec::from(
+                [early, late]
+                    .map(|(frame, callers)| self.of_path(places, race.kind, frame, callers)),
+            );
+            race.entries.extend(&race.paths);
+        }
+        Some(race)
     }
 
     fn of_interrupted_calls(
@@ -126,84 +104,67 @@ impl Fingerprinter {
         let switches = (trace.steps.windows(2)).filter(|it| it[0].participant != it[1].participant);
         let mut all = BTreeSet::new();
         for stack in BTreeSet::from_iter(switches.map(|pair| &pair[0].stack)) {
-            for (depth, kind) in
-                (0..stack.len()).flat_map(|it| [(it, Kind::Update), (it, Kind::Order)])
-            {
-                all.extend(
-                    self.of_path(places, kind, &stack[depth..])
-                        .both()
-                        .map(|it| (kind, it)),
-                );
+            for (depth, frame) in stack.iter().enumerate() {
+                for kind in [Kind::Update, Kind::Order] {
+                    all.insert((kind, self.of_path(places, kind, frame, &stack[depth + 1..])));
+                }
             }
         }
         all
     }
 
-    fn of_path(&mut self, places: &Places<'_>, kind: Kind, path: &[Frame]) -> Fingerprints {
-        let callers = path[1..].iter().filter(|it| it.code != Code::Dependency);
-        let (mut functions, mut statements) = (kind as u64, kind as u64);
-        for frame in path[..1].iter().chain(callers) {
-            let own =
-                (self.of_frames.entry(frame.clone())).or_insert_with(|| of_frame(places, frame));
-            functions = mix(functions, own.functions.into());
-            statements = mix(statements, own.statements.into());
-        }
-        Fingerprints {
-            functions: functions as u32,
-            statements: statements as u32,
-        }
+    fn of_path(
+        &mut self,
+        places: &Places<'_>,
+        kind: Kind,
+        frame: &Frame,
+        callers: &[Frame],
+    ) -> u32 {
+        let callers = callers.iter().filter(|it| it.code != Code::Dependency);
+        let path = [frame]
+            .into_iter()
+            .chain(callers)
+            .fold(kind as u64, |path, frame| {
+                let own = self.of_frames.entry(frame.clone());
+                mix(
+                    path,
+                    (*own.or_insert_with(|| of_statement(places, frame))).into(),
+                )
+            });
+        path as u32
     }
 }
 
-/// Returns the part of a step's stack from a function outwards, if the step is within that.
-fn path_within<'a>(step: &'a Step, function: &Frame) -> Option<&'a [Frame]> {
+/// Returns the callers of a function, if a step is within that.
+fn callers_of<'a>(function: &Frame, step: &'a Step) -> Option<&'a [Frame]> {
     let depth = (step.stack.iter()).position(|it| it.is_in_function_of(function))?;
-    Some(&step.stack[depth..])
+    Some(&step.stack[depth + 1..])
 }
 
-fn path_in_workspace(step: &Step) -> Option<&[Frame]> {
+/// Returns a step's innermost frame in the workspace, and the callers of that.
+fn path_in_workspace(step: &Step) -> Option<(&Frame, &[Frame])> {
     let depth = (step.stack.iter()).position(|it| it.code != Code::Dependency)?;
-    Some(&step.stack[depth..])
+    step.stack[depth..].split_first()
 }
 
-/// A dependency's function is known only by its name.
-fn of_frame(places: &Places<'_>, frame: &Frame) -> Fingerprints {
+/// A dependency's statement is known only by the name of its function.
+fn of_statement(places: &Places<'_>, frame: &Frame) -> u32 {
     let source = places.source(&frame.file);
-    let [functions, statements] = [bare_function, bare_statement].map(|text_at| {
-        let text = (source.as_ref()).and_then(|source| text_at(source, frame.line as usize));
-        hash_of(
-            0,
-            &format!("{} {}", frame.function, text.unwrap_or_default()),
-        )
-    });
-    Fingerprints {
-        functions,
-        statements,
-    }
+    let text = source.and_then(|source| bare_statement(&source, frame.line as usize));
+    hash_of(
+        0,
+        &format!("{} {}", frame.function, text.unwrap_or_default()),
+    )
 }
 
-/// Returns the code from the start of the function at a line to that of the next one, without comments and spaces.
-fn bare_function(source: &str, line: usize) -> Option<String> {
-    let (code, line) = without_comments(source, line);
-    let begins_function = |text: &&str| function_name(text).is_some();
-    let start = code[..line].iter().rposition(begins_function)?;
-    let rest = code[line..]
-        .iter()
-        .take_while(|text| !begins_function(text));
-    let lines = code[start..line].iter().chain(rest);
-    Some(lines.flat_map(|text| text.split_whitespace()).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_function_has_none_of_the_code_of_its_neighbours() {
-        let source = "fn one() { a() }\nfn two() {\n  // Why.\n  b( );\n}\nfn three() { c() }";
-        assert_eq!(
-            [1, 4, 6].map(|line| bare_function(source, line).unwrap()),
-            ["fnone(){a()}", "fntwo(){b();}", "fnthree(){c()}"]
-        );
-    }
+/// Comments and spaces do not count. A dependency is known by its name and version.
+fn of_files(places: &Places<'_>, trace: &Trace) -> u32 {
+    let frames = trace.steps.iter().flat_map(|step| step.stack.iter());
+    let names = BTreeSet::from_iter(frames.map(|it| it.package().unwrap_or(&it.file)));
+    names.into_iter().fold(0, |hash, name| {
+        let source = places.source(name).unwrap_or_default();
+        let (lines, _) = without_comments(&source, 0);
+        let words = lines.into_iter().flat_map(str::split_whitespace);
+        hash_of(hash.into(), &String::from_iter(words.chain([name])))
+    })
 }
