@@ -227,8 +227,8 @@ pub(crate) struct Plan {
     pub(crate) may_rest: bool,
     /// `true` if the execution ends once its state repeats (`execution/repetition.rs`).
     pub(crate) seeks_repetition: bool,
-    /// `true` if a long set-up is cut that uses nothing new (`execution/set_up.rs`). No token has such a plan.
-    pub(crate) doubts_set_up: bool,
+    /// `true` if a long set-up is cut that uses nothing new (`execution/set_up.rs`), and so is a long wait on tokio's paused clock. No token has such a plan.
+    pub(crate) doubts_end: bool,
     /// `true` if the execution is cut once its clock has run away (`execution/clock.rs`). No token has such a plan.
     pub(crate) doubts_clock: bool,
     /// The step from which a steady clock skips to the next timer while threads spin, or 0. No token has such a plan.
@@ -239,7 +239,7 @@ pub(crate) struct Plan {
     pub(crate) is_patient: bool,
     /// The number of times that this wait is doubled, for a test that has paused its clock to afford a longer one.
     pub(crate) patience_shift: u8,
-    /// `true` if the clock leaps on by two days, from where a wait would count as a hang or after half of `steps_max`. Only a probe does that, so no token has it.
+    /// `true` if the clock leaps on by that wait, from where a wait would count as a hang or after half of `steps_max`. Only a probe does that, so no token has it.
     pub(crate) leaps: bool,
     /// The number of times that the time slice of a policy is doubled.
     pub(crate) slice_shift: u8,

@@ -120,6 +120,16 @@ mod tests {
     }
     #[tokio::test(start_paused = true)]
     async fn rarely_waits_for_weeks() { if two_tasks_lose_one().await { tick(1_100, DAY / 24).await } }
+    #[tokio::test(start_paused = true)]
+    async fn endless_wait() {
+        tokio::spawn(async { loop { time::sleep(SECOND).await } });
+        std::future::pending().await
+    }
+    #[tokio::test(start_paused = true)]
+    async fn rare_lease() {
+        tokio::spawn(async { loop { time::sleep(60 * SECOND).await } });
+        if two_tasks_lose_one().await { time::sleep(30 * DAY).await }
+    }
     async fn tick(n_ticks: u32, period: Duration) {
         tokio::spawn(async move { for _ in 0..n_ticks { time::sleep(period).await } }).await.unwrap()
     }
@@ -177,7 +187,9 @@ static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
         .write("src/lib.rs", SOURCE)
         .write(
             "interlock.toml",
-            "test.'tests::racy_and_expensive'.steps = 100_000",
+            "test.'tests::racy_and_expensive'.steps = 100_000
+            test.'tests::endless_wait'.steps = 4_000_000
+            test.'tests::rare_lease'.steps = 2_000_000",
         );
     let variables = [("CARGO_TARGET_DIR", &*scratch("target"))];
     let run = interlock_with(
@@ -220,6 +232,13 @@ fn a_race_between_tasks_is_found_and_named() {
         let test = result(&format!("racy_hang_{name}"));
         assert_eq!(test["outcome"], "failed", "{test}");
     }
+}
+
+#[test]
+fn a_wait_on_a_paused_clock_is_a_hang_unless_a_deadline_ends_it() {
+    let (hang, lease) = (result("endless_wait"), result("rare_lease"));
+    assert_eq!(hang["outcome"], "failed", "{hang}");
+    assert_eq!(lease["outcome"], "not-explored", "{lease}");
 }
 
 #[test]

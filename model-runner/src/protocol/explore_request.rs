@@ -39,8 +39,8 @@ pub(crate) struct ExploreRequest {
     pub(crate) probes_delays: bool,
     /// `true` if a plain run has a failure that an earlier search has missed.
     pub(crate) follows_plain_failure: bool,
-    /// `true` if a plain run has ended, although the set-up seems to spin.
-    pub(crate) trusts_set_up: bool,
+    /// `true` if a plain run has ended, although the first execution seems endless.
+    pub(crate) trusts_end: bool,
     /// `true` if a test without any choice is set aside, and is no pass.
     pub(crate) needs_choice: bool,
     /// The tokens of the schedules to try first.
@@ -75,7 +75,7 @@ impl Display for ExploreRequest {
         write_field(f, "max_delay_ns", self.max_delay_ns)?;
         write_field(f, "probes_delays", [self.probes_delays])?;
         write_field(f, "follows_plain_failure", [self.follows_plain_failure])?;
-        write_field(f, "trusts_set_up", [self.trusts_set_up])?;
+        write_field(f, "trusts_end", [self.trusts_end])?;
         write_field(f, "needs_choice", [self.needs_choice])?;
         // Tokens come from the user's files. A sound one has nothing to escape.
         let tokens = self.first.iter().map(|token| token.trim().escape_default());
@@ -122,7 +122,7 @@ impl ExploreRequest {
             "max_delay_ns" => self.max_delay_ns = Some(value.parse().ok()?),
             "probes_delays" => self.probes_delays = value.parse().ok()?,
             "follows_plain_failure" => self.follows_plain_failure = value.parse().ok()?,
-            "trusts_set_up" => self.trusts_set_up = value.parse().ok()?,
+            "trusts_end" => self.trusts_end = value.parse().ok()?,
             "needs_choice" => self.needs_choice = value.parse().ok()?,
             "first" => self.first.push(value.to_owned()),
             "faults" => self.faults.push(value.to_owned()),
@@ -167,7 +167,7 @@ mod tests {
             max_delay_ns: Some(5),
             probes_delays: true,
             follows_plain_failure: true,
-            trusts_set_up: true,
+            trusts_end: true,
             needs_choice: true,
             first: vec!["is1:ok:1:r0.1.2~p1".to_owned(), String::new()],
             faults: vec!["io".to_owned()],

@@ -35,8 +35,8 @@ pub(crate) struct ExploreResult {
     pub(crate) plain_ms: u64,
     /// `true` if a thread has panicked in an execution that did not fail.
     pub(crate) bears_panics: bool,
-    /// `true` if the failure is that the test seems to spin before it has a second thread or a task.
-    pub(crate) spins_in_set_up: bool,
+    /// `true` if the test was stopped early, since it seems to spin in its set-up or to wait for ever on a paused clock.
+    pub(crate) fails_on_doubt: bool,
     /// `true` if the search has kept other tests from a port or a server.
     pub(crate) has_claims: bool,
 }
@@ -98,7 +98,7 @@ impl Display for ExploreResult {
         writeln!(f, "n_plain_runs {}", self.n_plain_runs)?;
         writeln!(f, "plain_ms {}", self.plain_ms)?;
         writeln!(f, "bears_panics {}", self.bears_panics)?;
-        writeln!(f, "spins_in_set_up {}", self.spins_in_set_up)?;
+        writeln!(f, "fails_on_doubt {}", self.fails_on_doubt)?;
         writeln!(f, "has_claims {}", self.has_claims)?;
         writeln!(f, "wants_more {}", self.wants_more)
     }
@@ -136,7 +136,7 @@ impl ExploreResult {
             "n_unswept_sites" => self.n_unswept_sites = value.parse().ok()?,
             "n_plain_runs" => self.n_plain_runs = value.parse().ok()?,
             "plain_ms" => self.plain_ms = value.parse().ok()?,
-            "spins_in_set_up" => self.spins_in_set_up = value.parse().ok()?,
+            "fails_on_doubt" => self.fails_on_doubt = value.parse().ok()?,
             "bears_panics" => self.bears_panics = value.parse().ok()?,
             "has_claims" => self.has_claims = value.parse().ok()?,
             "wants_more" => self.wants_more = value.parse().ok()?,
@@ -167,7 +167,7 @@ mod tests {
                 n_plain_runs: 6,
                 plain_ms: 7,
                 bears_panics: true,
-                spins_in_set_up: true,
+                fails_on_doubt: true,
                 has_claims: true,
             };
             assert_eq!(result.to_string().parse(), Ok(result));

@@ -155,7 +155,7 @@ pub(super) fn seems_endless(result: &TestResult) -> bool {
 }
 
 /// Withdraws the failure of a test that seems endless, if it ends on real threads. The scheduler does not see a static, where
-/// a loop may keep its progress. A set-up may be of any length, so a test that was stopped in that is searched again.
+/// a loop may keep its progress. A test that was stopped early, as in its set-up, is searched again.
 pub(super) fn check_endless(
     job: &Job<'_>,
     result: &mut TestResult,
@@ -169,10 +169,10 @@ pub(super) fn check_endless(
         ..Loop::after(&result.run)
     };
     let done = repeat(test, once, options, &mut result.cpu_ms);
-    let spins_in_set_up = (result.run.exploration.result).is_some_and(|it| it.spins_in_set_up);
-    if done.has_ended && spins_in_set_up {
+    let fails_on_doubt = (result.run.exploration.result).is_some_and(|it| it.fails_on_doubt);
+    if done.has_ended && fails_on_doubt {
         let mut job = job.clone();
-        job.search.trusts_set_up = true;
+        job.search.trusts_end = true;
         let run = run_confirmed(0, &job, options, &|_| ());
         let cpu_ms = result.cpu_ms;
         *result = judge(run);

@@ -61,19 +61,24 @@ impl Execution {
     /// Cuts a set-up that may spin for ever, as a thread does that takes a spin lock twice.
     #[cold]
     pub(super) fn cut_stale_set_up(&mut self, me: usize) {
-        let outcome = &mut self.shared.outcome;
+        let outcome = &self.shared.outcome;
         // An execution that is cut never cleans up in another program.
-        if !self.shared.plan.doubts_set_up || outcome.seen.has(Seen::PROCESS) {
+        if !self.shared.plan.doubts_end || outcome.seen.has(Seen::PROCESS) {
             return;
         }
         let n_uses = self.objects.len() as u64 + outcome.usage.n_io_calls;
         if outcome.total_work() < EARLY_WORK {
             self.n_early_uses = Some(n_uses);
         } else if outcome.total_work() > STALE_WORK && self.n_early_uses == Some(n_uses) {
-            (outcome.has_stale_set_up, outcome.is_cut) = (true, true);
-            self.sample_loop(me);
-            self.stop(Stop::Steps);
+            self.cut_on_doubt(me);
         }
+    }
+
+    pub(super) fn cut_on_doubt(&mut self, me: usize) {
+        let outcome = &mut self.shared.outcome;
+        (outcome.has_doubted_end, outcome.is_cut) = (true, true);
+        self.sample_loop(me);
+        self.stop(Stop::Steps);
     }
 
     /// Ends the set-up if a worker runs the workspace's code. The spawn of an old tokio is not recognised.

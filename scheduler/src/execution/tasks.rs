@@ -103,6 +103,7 @@ impl Execution {
     pub(crate) fn workers_for_runtime(&mut self, me: usize, starts_paused: bool) -> usize {
         // A second runtime has a clock of its own.
         self.require_running_clock();
+        self.shared.outcome.has_paused_runtime |= starts_paused;
         if !self.shared.plan.is_parallel {
             return 0;
         }

@@ -376,6 +376,7 @@ impl Execution {
         self.threads[me].last_site = site;
         self.threads[me].last_workspace_call = workspace_call;
         if n_steps.is_multiple_of(SAMPLE_STEPS) {
+            self.cut_paused_wait(me);
             match self.shared.outcome.set_up {
                 Some(_) => self.sample_loop(me),
                 None => {

@@ -19,6 +19,8 @@ pub(crate) const PATIENT_WAIT_MAX_NS: u64 = 2 * NEVER_NS;
 const PAUSED_TIME_MAX_NS: u64 = 36_500 * NEVER_NS;
 /// The number of times that a plan may double the patient wait, to nearly that.
 pub(crate) const PATIENCE_SHIFT_MAX: u8 = 14;
+/// The work during one wait of the test after which tokio's own paused clock may be running for ever.
+const PAUSED_WAIT_WORK: u64 = 1_000_000;
 /// The number of leaps in which a probe covers that time, and of the timers between two.
 const N_LEAPS: u64 = 16;
 const TIMERS_PER_LEAP: u64 = 50;
@@ -39,6 +41,8 @@ pub(super) struct Watchdog {
     since_ns: u64,
     /// The number of timers that were waited for since then.
     n_timers: u32,
+    /// The execution's work when that wait was first looked at.
+    since_work: Option<u64>,
 }
 
 /// The leaps of the clock so far.
@@ -124,8 +128,24 @@ impl Execution {
         *longest_ns = (*longest_ns).max(self.clock.now_ns - self.watchdog.since_ns);
         self.watchdog = Watchdog {
             since_ns: self.clock.now_ns,
-            n_timers: 0,
+            ..Watchdog::default()
         };
+    }
+
+    /// Cuts a long wait of a test whose clock tokio keeps, so that no timer shows here.
+    #[cold]
+    pub(super) fn cut_paused_wait(&mut self, me: usize) {
+        let outcome = &self.shared.outcome;
+        // An execution that is cut never cleans up in another program.
+        if self.shared.plan.doubts_end
+            && outcome.has_paused_runtime
+            && !self.has_seen(Seen::PROCESS)
+        {
+            let work = outcome.total_work();
+            if work > *self.watchdog.since_work.get_or_insert(work) + PAUSED_WAIT_WORK {
+                self.cut_on_doubt(me);
+            }
+        }
     }
 
     /// Notes the call in which the test has waited for most of the time, while timers have kept other threads busy.
@@ -361,10 +381,14 @@ impl Execution {
                 n_done,
                 n_idle_waits,
             };
-            self.sleep_until(self.clock.now_ns + PATIENT_WAIT_MAX_NS / N_LEAPS);
+            self.sleep_until(self.clock.now_ns + self.patient_wait_ns() / N_LEAPS);
             self.reset_watchdog();
         }
         is_due
+    }
+
+    fn patient_wait_ns(&self) -> u64 {
+        PATIENT_WAIT_MAX_NS << self.shared.plan.patience_shift
     }
 
     /// Returns `true` if the test has waited for so long, while timers fired, that it counts as hanging.
@@ -375,7 +399,7 @@ impl Execution {
             false => 7 * NEVER_NS,
         };
         let limit_ns = match self.shared.plan.is_patient {
-            true => PATIENT_WAIT_MAX_NS << self.shared.plan.patience_shift,
+            true => self.patient_wait_ns(),
             false => WAIT_MAX_NS,
         };
         (self.watchdog.n_timers >= TIMERS_MAX && waited_ns >= limit_ns)

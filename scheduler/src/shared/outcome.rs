@@ -26,8 +26,8 @@ pub(crate) struct Outcome {
     pub(crate) lock_digest: u64,
     /// `true` if a limit of the plan on steps, work or step count ended the execution.
     pub(crate) is_cut: bool,
-    /// `true` if [`Plan::doubts_set_up`] has ended it.
-    pub(crate) has_stale_set_up: bool,
+    /// `true` if [`Plan::doubts_end`] has ended it.
+    pub(crate) has_doubted_end: bool,
     /// `true` if [`Plan::doubts_clock`] has.
     pub(crate) has_runaway_clock: bool,
     /// `true` if the execution was ended because no real run could go on as it would have.
@@ -92,6 +92,8 @@ pub(crate) struct Outcome {
     pub(crate) has_refused_ring: bool,
     /// `true` if the runtime that should get workers has `start_paused`.
     pub(crate) starts_paused: bool,
+    /// `true` if any runtime has, whether it could get workers or not.
+    pub(crate) has_paused_runtime: bool,
     /// `true` if virtual time stands in for the paused clock of a runtime.
     pub(crate) is_clock_paused: bool,
     /// `true` if a thread outside the runtime has kept that clock from a timer, up to a limit on steps.

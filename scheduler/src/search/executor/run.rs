@@ -104,7 +104,7 @@ impl Run {
             day,
             faults,
             strategy: Strategy::Given,
-            doubts_set_up: false,
+            doubts_end: false,
             doubts_clock: false,
             first_free: None,
             held_back: None,

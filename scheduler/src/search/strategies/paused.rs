@@ -6,15 +6,15 @@
 //! virtual time only jumps. They end where the test could tell, as at its first `advance` or `pause`.
 
 use super::plans::{N_EXTREME, N_OPENING};
-use super::stages::UNCOUNTED_FACTOR;
+use super::stages::{NO_LIMIT_SHIFT, UNCOUNTED_FACTOR};
 use super::sweep::Sweep;
-use super::undecided::OVERDUE_FACTOR;
+use super::undecided::{OVERDUE_FACTOR, WAITING_DIVISOR};
 use super::{Halt, Search};
 use crate::execution::{PATIENCE_SHIFT_MAX, PATIENT_WAIT_MAX_NS};
 use crate::search::base::token::Schedule;
 use crate::search::executor::budget::N_UNSWEPT_RUNS;
 use crate::search::executor::run::{Ending, Run};
-use crate::shared::{Plan, Ranking, Seen, Strategy};
+use crate::shared::{Plan, Ranking, Rest, Seen, Strategy};
 
 /// The number of samples, and the number to which a sweep may raise it.
 const N_SAMPLES: u64 = 60;
@@ -142,15 +142,38 @@ impl Search<'_> {
         Ok(())
     }
 
+    /// Fails if a test that was `cut` on tokio's paused clock only waits while timers fire. With workers, those show.
+    pub(super) fn seek_paused_hang(&mut self, cut: &Run) -> Result<(), Halt> {
+        let may_be_served = cut.outcome.seen.has(Seen::PROCESS) || cut.outcome.rest != Rest::None;
+        if !cut.outcome.has_paused_runtime || !self.is_parallel || may_be_served {
+            return Ok(());
+        }
+        let plan = serial_plan(cut, self.budget.steps.div_ceil(WAITING_DIVISOR));
+        let run = self.run_uncounted(&Schedule::of(plan))?;
+        if run.ending != Ending::OnlyTimers {
+            return Ok(());
+        }
+        let patient = Plan {
+            is_patient: true,
+            patience_shift: PATIENCE_SHIFT_MAX,
+            limit_shift: NO_LIMIT_SHIFT,
+            ..plan
+        };
+        let patient = self.run_uncounted(&Schedule::of(patient))?;
+        if !matches!(patient.ending, Ending::Steps | Ending::OnlyTimers)
+            || self.passes_after_leap(&run)?
+        {
+            return Ok(());
+        }
+        let failed = self.run_uncounted(&run.schedule)?;
+        self.oracle.runs.has_failed = true;
+        Err(Halt::Failed(Box::new(failed)))
+    }
+
     /// Runs the test with workers whose tasks never overlap. It has passed on one thread, where tokio keeps the
     /// time, so if it seems to hang beside its timers it only waits for long.
     fn run_serially(&mut self, first: &Run) -> Result<Run, Halt> {
-        let mut plan = Plan {
-            strategy: Strategy::Ranked(Ranking::Serial),
-            keeps_workers: true,
-            work_max: self.work_max,
-            ..with_workers(first.schedule.plan, Patience::of(first), false)
-        };
+        let mut plan = serial_plan(first, self.work_max);
         let mut run = self.run_uncounted(&Schedule::of(plan))?;
         if run.ending == Ending::OnlyTimers {
             (plan.is_patient, plan.patience_shift) = (true, PATIENCE_SHIFT_MAX);
@@ -187,6 +210,15 @@ impl Search<'_> {
             }
         }
         Ok(true)
+    }
+}
+
+fn serial_plan(first: &Run, work_max: u64) -> Plan {
+    Plan {
+        strategy: Strategy::Ranked(Ranking::Serial),
+        keeps_workers: true,
+        work_max,
+        ..with_workers(first.schedule.plan, Patience::of(first), false)
     }
 }
 

@@ -251,22 +251,31 @@ impl Search<'_> {
         Ok(run)
     }
 
-    /// Runs the first plan. Its set-up has no limit, so one that may only spin is looked at before it goes on.
+    /// Runs the first plan. A set-up that may only spin, or a wait on a paused clock that may be endless, is looked at
+    /// before it goes on.
     fn run_unless_spinning(&mut self, plan: Plan) -> Result<Run, Halt> {
         let (totals, n_executions) = (self.totals, self.oracle.runs.n_executions);
-        let run = self.run_default(Plan {
-            doubts_set_up: !self.settings.search.trusts_set_up,
-            ..plan
-        })?;
-        if !run.outcome.has_stale_set_up {
+        let doubts_end = !self.settings.search.trusts_end;
+        let run = self.run_default(Plan { doubts_end, ..plan })?;
+        if doubts_end && run.ending == Ending::Steps {
+            let hang = self.seek_early_hang(&run);
+            self.coverage.fails_on_doubt = matches!(hang, Err(Halt::Failed(_)));
+            hang?;
+        }
+        if !run.outcome.has_doubted_end {
             return Ok(run);
         }
-        let repetition = self.seek_repetition(&run, run.outcome.n_steps / SPINNING_DIVISOR);
-        self.coverage.spins_in_set_up = matches!(repetition, Err(Halt::Failed(_)));
-        repetition?;
         (self.totals, self.oracle.runs.n_executions) = (totals, n_executions);
         (self.oracle.runs.work, self.oracle.runs.counted_steps) = (0, 0);
         self.run_default(plan)
+    }
+
+    fn seek_early_hang(&mut self, cut: &Run) -> Result<(), Halt> {
+        self.seek_paused_hang(cut)?;
+        if cut.outcome.has_doubted_end && cut.outcome.set_up.is_none() {
+            self.seek_repetition(cut, cut.outcome.n_steps / SPINNING_DIVISOR)?;
+        }
+        Ok(())
     }
 
     /// Runs a plan without a limit on steps, and gives its schedule the limit that fits its length.

@@ -18,9 +18,11 @@ use crate::shared::Seen;
 /// The factor by which a sample with a paused clock must outlast the passes, since its own budget may cut any.
 pub(super) const OVERDUE_FACTOR: u64 = 4;
 /// The part of `--steps` for which an endless schedule is followed if its threads mostly wait, since most of those are real.
-const WAITING_DIVISOR: u64 = 4;
+pub(super) const WAITING_DIVISOR: u64 = 4;
 /// The most steps between two waits for a timer in a loop that only polls. A round of tokio takes hundreds.
 const STEPS_PER_POLL_MAX: u64 = 2_000;
+/// The `patience_shift` with which the leaps of a paused clock cover 22 years. Tokio's "never" is 30.
+const FAR_LEAP_SHIFT: u8 = 12;
 
 impl Search<'_> {
     /// Returns an execution that decides a sample. If there is none, the test is not explored.
@@ -113,11 +115,18 @@ impl Search<'_> {
     }
 
     /// Returns `true` if a distant deadline ends an execution whose ticks are too many to follow.
-    fn passes_after_leap(&mut self, run: &Run) -> Result<bool, Halt> {
+    pub(super) fn passes_after_leap(&mut self, run: &Run) -> Result<bool, Halt> {
         let mut leaping = run.schedule.clone();
         leaping.plan.leaps = true;
         leaping.plan.steps_max = run.outcome.n_steps;
-        Ok(self.run_uncounted(&leaping)?.ending == Ending::Passed)
+        let far = run.outcome.is_clock_paused.then_some(FAR_LEAP_SHIFT);
+        for shift in [0].into_iter().chain(far) {
+            leaping.plan.patience_shift = shift;
+            if self.run_uncounted(&leaping)?.ending == Ending::Passed {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Pays for a pass that was longer than expected, and lets later executions take as long.

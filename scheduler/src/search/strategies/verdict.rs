@@ -83,8 +83,8 @@ pub(super) struct Coverage {
     pub(super) open_wait: Option<String>,
     /// `true` if no change is seen in that loop.
     pub(super) may_repeat: bool,
-    /// `true` if the state has repeated in a stale set-up.
-    pub(super) spins_in_set_up: bool,
+    /// `true` if the test seems endless, and has failed without a whole first execution.
+    pub(super) fails_on_doubt: bool,
     /// The virtual time for which the test waits, if that would usually count as a hang.
     pub(super) long_wait: Option<Duration>,
     /// The least and the most virtual time that a pass has taken at the normal pace.
@@ -276,7 +276,7 @@ impl Search<'_> {
             n_plain_runs: self.n_plain_runs(),
             plain_ms: self.plain_ms(),
             bears_panics: self.coverage.has_panicked,
-            spins_in_set_up: self.coverage.spins_in_set_up,
+            fails_on_doubt: self.coverage.fails_on_doubt,
             has_claims: crate::sys::claims::has_any(),
         };
         let mut line =

@@ -85,7 +85,7 @@ fn parallel(copy: &mut LibraryCopy) -> EditResult {
         BUILDER,
         "pub fn build(&mut self) -> io::Result<Runtime> {",
         "$0 let is_parallel = unsafe { crate::__interlock_tokio_is_parallel() }; \
-         if is_parallel && matches!(self.kind, Kind::CurrentThread) { \
+         if (is_parallel || self.start_paused) && matches!(self.kind, Kind::CurrentThread) { \
              let n = unsafe { crate::__interlock_tokio_workers(self.start_paused) }; \
              if n > 0 { self.kind = Kind::MultiThread; self.worker_threads = Some(n); self.start_paused = false; } \
          }",
