@@ -207,7 +207,9 @@ impl Search<'_> {
             .max(WORK_MAX)
             .saturating_mul(UNCOUNTED_FACTOR);
         let mut run = match self.run_unless_spinning(plan) {
-            Err(Halt::Failed(failed)) if failed.ending == Ending::OnlyTimers => {
+            Err(Halt::Failed(failed))
+                if failed.ending == Ending::OnlyTimers && !self.coverage.fails_on_doubt =>
+            {
                 let patient = self.pass_with_patience(plan, failed)?;
                 self.coverage.long_wait = Some(Duration::from_nanos(patient.outcome.now_ns));
                 plan.is_patient = true;
