@@ -113,7 +113,7 @@ fn a_test_on_one_thread_runs_once_or_with_a_few_seeds() {
 #[test]
 fn a_paused_clock_has_workers_unless_the_test_could_tell() {
     check_says("paused::correct_count", " executions)");
-    for name in ["advance", "real_sleep", "year"] {
+    for name in ["advance", "real_sleep"] {
         check_says(
             &format!("paused::correct_{name}"),
             "executions, partly on one thread",
@@ -121,6 +121,7 @@ fn a_paused_clock_has_workers_unless_the_test_could_tell() {
     }
     check_says("paused::correct_real_time", "executions on one thread");
     check_says("paused::correct_long_ticking", " executions)");
+    check_says("paused::correct_year", " executions)");
     let token = result("paused::racy_count")["replay"].as_str().unwrap();
     let replay = explore(&copy(), &["--replay", token]);
     replay.assert_exit(1, "raced");
