@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #25466fbb", "races #b68ebdf3", "races #d07acd24", "races #e1a58156"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb", "races #b50028af", "races #b68ebdf3", "races #e1a58156"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -324,7 +324,8 @@ fn unedited_code_stays_accepted_whichever_of_its_races_a_search_names() {
         .write("rare", "")
         .package(&format!("// Counters.\n{source}"));
     explore("--seed=1").assert_exit(0, "not traced to a listed race)");
-    scratch.package(&format!("pub fn new() {{}}\n{source}"));
+    // Even a file without steps may have opened the race.
+    scratch.write("src/limits.rs", "pub const N_WORKERS: usize = 2;");
     explore("--seed=1").assert_exit(1, "between `paid.load(SeqCst)`");
 }
 

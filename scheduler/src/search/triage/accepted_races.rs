@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::race_fingerprints::{Fingerprinter, Kind, RaceFingerprints};
+use super::race_fingerprints::{Fingerprinter, Kind, RaceFingerprints, of_workspace};
 use crate::accepted_failure::{AcceptedFailure, FailureClass};
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::Run;
@@ -95,22 +95,22 @@ impl Suspects {
             let entries = AcceptedFailure::all_of(FailureClass::Races, &[*fingerprint], &[]);
             entries.iter().all(|it| it.is_among(&request.accepted))
         };
+        let workspace = of_workspace(oracle.runs.settings);
+        let is_unedited = is_accepted(&workspace) && !request.accepts_all;
+        new.fingerprints
+            .extend(request.accepts_all.then_some(workspace));
         // A later search may trace what this one could not.
         let mut has_other_races = request.accepts_all && new.n_untraced > 0;
         let mut orders = BTreeSet::new();
         // An update's entries also cover the races in which it has another part.
         races.sort_by_key(|(_, race)| race.kind);
         for (run, race) in races {
-            if request.accepts_all {
-                new.fingerprints.insert(race.of_files);
-            }
             let is_known = |it: &u32| is_accepted(it) || new.fingerprints.contains(it);
             if race.is_among(is_accepted) || race.may_be_among(Kind::Update, is_known) {
                 continue;
             }
-            let is_old = is_accepted(&race.of_files) && !request.accepts_all;
             let may_be_other = race.kind != Kind::Update && is_accepted(&OTHER_RACES);
-            if is_old || may_be_other || race.may_be_among(Kind::Order, is_accepted) {
+            if is_unedited || may_be_other || race.may_be_among(Kind::Order, is_accepted) {
                 new.n_untraced += 1;
                 continue;
             }

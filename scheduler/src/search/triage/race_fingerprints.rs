@@ -3,10 +3,11 @@
 //! A race has one or two *call paths*, from the racing statement to its outermost caller in the workspace. The callers count,
 //! because one helper may race for several objects. A path's fingerprint survives edits of other statements.
 //!
-//! One bug can race on many paths, and no search names them all. So a failure also has the fingerprint of the files whose
-//! code it has run. While those are unedited, its race was there when the test was accepted.
+//! One bug can race on many paths, and no search names them all. So the workspace has a fingerprint too. While it is
+//! unedited, every race was there when the test was accepted.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use crate::failure_text::{bare_statement, without_comments};
 use crate::hash::{hash_of, mix};
@@ -14,6 +15,7 @@ use crate::search::base::places::Places;
 use crate::search::explain::cause::Cause;
 use crate::search::trace::frames::{Code, Frame};
 use crate::search::trace::resolved::{Step, Trace};
+use crate::settings::Settings;
 
 /// The kinds of race, of which none has a fingerprint of another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +32,6 @@ pub(super) struct RaceFingerprints {
     pub(super) kind: Kind,
     /// Those that `--accept` writes for its paths.
     pub(super) entries: BTreeSet<u32>,
-    pub(super) of_files: u32,
     /// Those that must be listed to accept it.
     paths: Vec<u32>,
     /// Those of the calls that the execution interrupts, as a race of each kind would have them.
@@ -67,7 +68,6 @@ impl Fingerprinter {
         let mut race = RaceFingerprints {
             kind: Kind::Unnamed,
             entries: BTreeSet::new(),
-            of_files: of_files(places, trace),
             paths: Vec::new(),
             interrupted: self.of_interrupted_calls(places, trace),
         };
@@ -157,14 +157,42 @@ fn of_statement(places: &Places<'_>, frame: &Frame) -> u32 {
     )
 }
 
-/// Comments and spaces do not count. A dependency is known by its name and version.
-fn of_files(places: &Places<'_>, trace: &Trace) -> u32 {
-    let frames = trace.steps.iter().flat_map(|step| step.stack.iter());
-    let names = BTreeSet::from_iter(frames.map(|it| it.package().unwrap_or(&it.file)));
-    names.into_iter().fold(0, |hash, name| {
-        let source = places.source(name).unwrap_or_default();
-        let (lines, _) = without_comments(&source, 0);
-        let words = lines.into_iter().flat_map(str::split_whitespace);
-        hash_of(hash.into(), &String::from_iter(words.chain([name])))
-    })
+/// Returns the fingerprint of the workspace's Rust files, without comments and spaces, and of its locked dependencies.
+pub(super) fn of_workspace(settings: &Settings) -> u32 {
+    let mut hashes = Vec::new();
+    let shown = settings
+        .sources
+        .iter()
+        .filter(|(_, prefix)| prefix.is_some());
+    let mut folders = Vec::from_iter(shown.map(|(folder, _)| folder.clone()));
+    while let Some(folder) = folders.pop() {
+        for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+            let path = entry.path();
+            if !entry.file_type().is_ok_and(|it| it.is_dir()) {
+                hashes.extend(of_file(&path));
+            } else if !is_hidden_or_built(&path) {
+                folders.push(path);
+            }
+        }
+    }
+    hashes.sort_unstable();
+    hashes.into_iter().fold(0, |all, it| mix(all, it.into())) as u32
+}
+
+fn is_hidden_or_built(folder: &Path) -> bool {
+    let name = folder.file_name().unwrap_or_default().to_string_lossy();
+    name.starts_with('.') || name == "target" || folder.join("CACHEDIR.TAG").exists()
+}
+
+fn of_file(path: &Path) -> Option<u32> {
+    let is_lock_file = path.ends_with("Cargo.lock");
+    if !(is_lock_file || path.extension()? == "rs") || !path.is_file() {
+        return None;
+    }
+    let text = std::fs::read_to_string(path).ok()?;
+    let (mut lines, _) = without_comments(&text, 0);
+    // The rest of a lock file also changes with the versions of cargo and of the members.
+    lines.retain(|it| !is_lock_file || it.starts_with("source") || it.starts_with("checksum"));
+    let words = String::from_iter(lines.into_iter().flat_map(str::split_whitespace));
+    (!words.is_empty()).then(|| hash_of(0, &words))
 }
