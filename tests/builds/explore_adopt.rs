@@ -335,20 +335,16 @@ fn an_accepted_order_hides_no_other_in_its_assertion() {
     fn start(is_open: &AtomicBool, is_warm: &AtomicBool) -> bool {
         is_warm.store(true, SeqCst);
         std::thread::scope(|scope| {
-            let client = scope.spawn(|| {
-                let was_open = is_open.load(SeqCst);
-                was_open && is_warm.load(SeqCst)
-            });
-            is_open.store(true, SeqCst);
-            client.join().unwrap()
+            scope.spawn(|| is_open.store(true, SeqCst));
+            std::thread::yield_now();
+            let was_open = is_open.load(SeqCst);
+            was_open && is_warm.load(SeqCst)
         })
     }
     #[test] fn starts() { assert!(start(&false.into(), &false.into())) }";
-    let (open, warm) = (
-        "is_open.store(true, SeqCst);",
-        "is_warm.store(true, SeqCst);",
-    );
-    let changed = (source.replace(warm, "")).replace(open, &format!("{open}\n{warm}"));
+    let (warm, pause) = ("is_warm.store(true, SeqCst)", "std::thread::yield_now();");
+    let changed = (source.replace(&format!("{warm};"), ""))
+        .replace(pause, &format!("scope.spawn(|| {warm});\n{pause}"));
     check_new_race("explore-accept-new-order", source, &changed);
 }
 
