@@ -145,7 +145,7 @@ pub(crate) fn without_comments(source: &str, line: usize) -> (Vec<&str>, usize) 
 }
 
 /// Returns the name of the function that begins in a line.
-pub(crate) fn function_name(line: &str) -> Option<&str> {
+fn function_name(line: &str) -> Option<&str> {
     let mut words = line.split([' ', '(', '<']).skip_while(|word| *word != "fn");
     words.nth(1).filter(|_| line.contains("fn "))
 }
