@@ -145,8 +145,14 @@ impl Accepted {
                 let results = kinds.iter().filter(|it| !it.is_race());
                 let known = Vec::from_iter(results.map(Symptom::to_string)).join("` and `");
                 let verb = if symptom.is_failure() { "" } else { "is " };
+                let advice = match symptom.is_race() {
+                    true => {
+                        "; `--accept` adds that race, and the entry `races` without a number accepts all"
+                    }
+                    false => "",
+                };
                 report.notes.push(format!(
-                    "{name} is accepted as `{known}`, but now it {verb}{symptom}{place}"
+                    "{name} is accepted as `{known}`, but now it {verb}{symptom}{place}{advice}"
                 ));
             }
         }

@@ -100,7 +100,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails #25466fbb", "races #b50028af", "races #b68ebdf3", "races #e1a58156"]"#,
+            r#""sample/lib::race" = ["fails #25466fbb", "races #b68ebdf3", "races #e1a58156"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -314,19 +314,45 @@ fn an_accepted_race_hides_none_of_a_caller_that_loses_its_lock() {
 }
 
 #[test]
-fn unedited_code_stays_accepted_whichever_of_its_races_a_search_names() {
+fn an_accepted_race_hides_none_that_a_data_file_opens() {
     let scratch = Scratch::with_warm_target("explore-accept-unlisted-race");
-    let source = TWO_RACES.replace("false]", "std::path::Path::new(\"rare\").exists()]");
-    scratch.package(&source);
+    scratch.package(&TWO_RACES.replace("false]", "std::path::Path::new(\"rare\").exists()]"));
     let explore = |flag: &str| scratch.run(&["test", "--explore", flag]);
     explore("--accept").assert_exit(0, "1 accepted");
-    scratch
-        .write("rare", "")
-        .package(&format!("// Counters.\n{source}"));
-    explore("--seed=1").assert_exit(0, "not traced to a listed race)");
-    // Even a file without steps may have opened the race.
-    scratch.write("src/limits.rs", "pub const N_WORKERS: usize = 2;");
-    explore("--seed=1").assert_exit(1, "between `paid.load(SeqCst)`");
+    scratch.write("rare", "");
+    explore("--seed=1")
+        .assert_exit(1, "between `paid.load(SeqCst)`")
+        .assert_exit(1, "the entry `races` without a number accepts all");
+
+    let listed = scratch.read(ACCEPTED);
+    let (without_race, _) = listed.split_once(", \"races").unwrap();
+    let all_races = format!("{without_race}, \"races\"]\n");
+    scratch.write(ACCEPTED, &all_races);
+    explore("--seed=1").assert_exit(0, "accepted (fails)");
+    explore("--accept").assert_exit(0, "nothing new");
+    assert_eq!(scratch.read(ACCEPTED), all_races);
+}
+
+#[test]
+fn many_accepted_orders_hide_no_further_one() {
+    let source = "use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+    fn start(up: &[AtomicBool; 6]) -> Option<usize> {
+        up[5].store(true, SeqCst);
+        std::thread::scope(|scope| {
+            scope.spawn(|| up[0].store(true, SeqCst));
+            scope.spawn(|| up[1].store(true, SeqCst));
+            scope.spawn(|| up[2].store(true, SeqCst));
+            scope.spawn(|| up[3].store(true, SeqCst));
+            scope.spawn(|| up[4].store(true, SeqCst));
+            for _ in 0..5 { std::thread::yield_now() }
+            up.iter().position(|it| !it.load(SeqCst))
+        })
+    }
+    #[test] fn starts() { assert_eq!(start(&Default::default()), None) }";
+    let (last, first) = ("up[5].store(true, SeqCst)", "scope.spawn(|| up[0]");
+    let changed = (source.replace(&format!("{last};"), ""))
+        .replace(first, &format!("scope.spawn(|| {last});\n{first}"));
+    check_new_race("explore-accept-many-orders", source, &changed);
 }
 
 #[test]

@@ -136,7 +136,7 @@ pub(crate) fn bare_statement(source: &str, line: usize) -> Option<String> {
 }
 
 /// Returns the lines of code, and the number that a line has among them.
-pub(crate) fn without_comments(source: &str, line: usize) -> (Vec<&str>, usize) {
+fn without_comments(source: &str, line: usize) -> (Vec<&str>, usize) {
     let is_code = |text: &&str| !text.trim_start().starts_with("//");
     let line = source.lines().take(line).filter(is_code).count();
     let code = source.lines().filter(is_code);

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::race_fingerprints::{Fingerprinter, Kind, RaceFingerprints, of_workspace};
+use super::race_fingerprints::{Fingerprinter, Kind, RaceFingerprints};
 use crate::accepted_failure::{AcceptedFailure, FailureClass};
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::Run;
@@ -17,12 +17,8 @@ use crate::search::oracles::Oracle;
 /// The number of messages that `--accept` examines. A later search takes half, so that it rarely meets an old race first.
 const MESSAGES_MAX: usize = 12;
 
-/// The most races without an interrupted update that are listed. A test with more assumes an order, and fails for a race
-/// with whatever is slow.
-const ORDERS_MAX: usize = 4;
-
-/// The fingerprint that accepts all those, and the failures whose race has no name.
-const OTHER_RACES: u32 = 0;
+/// The fingerprint of the failures whose race has no name.
+const UNNAMED: u32 = 0;
 
 /// The simplest of the accepted failures that a search has met.
 #[derive(Default)]
@@ -46,7 +42,7 @@ pub(crate) struct NewRaces {
     pub(crate) fingerprints: BTreeSet<u32>,
     /// An execution that fails for the first one.
     pub(crate) first: Option<Run>,
-    /// The number of failures that are accepted although their race is not known, or not listed.
+    /// The number of failures that are accepted although their race is not known.
     pub(crate) n_untraced: u32,
 }
 
@@ -95,13 +91,10 @@ impl Suspects {
             let entries = AcceptedFailure::all_of(FailureClass::Races, &[*fingerprint], &[]);
             entries.iter().all(|it| it.is_among(&request.accepted))
         };
-        let workspace = of_workspace(oracle.runs.settings);
-        let is_unedited = is_accepted(&workspace) && !request.accepts_all;
-        new.fingerprints
-            .extend(request.accepts_all.then_some(workspace));
-        // A later search may trace what this one could not.
-        let mut has_other_races = request.accepts_all && new.n_untraced > 0;
-        let mut orders = BTreeSet::new();
+        // A test without any entry would accept every race.
+        if request.accepts_all && new.n_untraced > 0 {
+            new.fingerprints.insert(UNNAMED);
+        }
         // An update's entries also cover the races in which it has another part.
         races.sort_by_key(|(_, race)| race.kind);
         for (run, race) in races {
@@ -109,21 +102,14 @@ impl Suspects {
             if race.is_among(is_accepted) || race.may_be_among(Kind::Update, is_known) {
                 continue;
             }
-            let may_be_other = race.kind != Kind::Update && is_accepted(&OTHER_RACES);
-            if is_unedited || may_be_other || race.may_be_among(Kind::Order, is_accepted) {
+            let is_unnamed = race.kind == Kind::Unnamed;
+            if is_unnamed && is_accepted(&UNNAMED) || race.may_be_among(Kind::Order, is_accepted) {
                 new.n_untraced += 1;
                 continue;
             }
-            match race.kind {
-                Kind::Update => new.fingerprints.extend(race.entries),
-                Kind::Order => _ = orders.insert(race.entries),
-                Kind::Unnamed => has_other_races = true,
-            }
+            new.fingerprints.extend(is_unnamed.then_some(UNNAMED));
+            new.fingerprints.extend(race.entries);
             new.first.get_or_insert(run);
-        }
-        match has_other_races || orders.len() > ORDERS_MAX {
-            true => _ = new.fingerprints.insert(OTHER_RACES),
-            false => new.fingerprints.extend(orders.into_iter().flatten()),
         }
         new.fingerprints.retain(|it| !is_accepted(it));
         new

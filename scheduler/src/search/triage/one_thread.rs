@@ -32,7 +32,8 @@ pub(crate) fn real_failure(
     if !may_have_moved(&failed) && !failed.outcome.thread_locals.is_changed {
         return Ok(Some(failed));
     }
-    let work = oracle.runs.work;
+    // A search that goes on after an accepted failure comes here again and again, so it pays for all but the first.
+    let work = oracle.moved_failure.is_none().then_some(oracle.runs.work);
     let real = match learn_moved_failure(oracle, &failed) {
         Some(moved) => other_failure(oracle, &failed, &moved)?,
         None => Some(failed),
@@ -40,7 +41,7 @@ pub(crate) fn real_failure(
     if let Some(real) = &real {
         oracle.run(&real.schedule);
     }
-    oracle.runs.work = work;
+    oracle.runs.work = work.unwrap_or(oracle.runs.work);
     Ok(real)
 }
 

@@ -2,20 +2,15 @@
 //!
 //! A race has one or two *call paths*, from the racing statement to its outermost caller in the workspace. The callers count,
 //! because one helper may race for several objects. A path's fingerprint survives edits of other statements.
-//!
-//! One bug can race on many paths, and no search names them all. So the workspace has a fingerprint too. While it is
-//! unedited, every race was there when the test was accepted.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
-use crate::failure_text::{bare_statement, without_comments};
+use crate::failure_text::bare_statement;
 use crate::hash::{hash_of, mix};
 use crate::search::base::places::Places;
 use crate::search::explain::cause::Cause;
 use crate::search::trace::frames::{Code, Frame};
 use crate::search::trace::resolved::{Step, Trace};
-use crate::settings::Settings;
 
 /// The kinds of race, of which none has a fingerprint of another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -155,44 +150,4 @@ fn of_statement(places: &Places<'_>, frame: &Frame) -> u32 {
         0,
         &format!("{} {}", frame.function, text.unwrap_or_default()),
     )
-}
-
-/// Returns the fingerprint of the workspace's Rust files, without comments and spaces, and of its locked dependencies.
-pub(super) fn of_workspace(settings: &Settings) -> u32 {
-    let mut hashes = Vec::new();
-    let shown = settings
-        .sources
-        .iter()
-        .filter(|(_, prefix)| prefix.is_some());
-    let mut folders = Vec::from_iter(shown.map(|(folder, _)| folder.clone()));
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
-            let path = entry.path();
-            if !entry.file_type().is_ok_and(|it| it.is_dir()) {
-                hashes.extend(of_file(&path));
-            } else if !is_hidden_or_built(&path) {
-                folders.push(path);
-            }
-        }
-    }
-    hashes.sort_unstable();
-    hashes.into_iter().fold(0, |all, it| mix(all, it.into())) as u32
-}
-
-fn is_hidden_or_built(folder: &Path) -> bool {
-    let name = folder.file_name().unwrap_or_default().to_string_lossy();
-    name.starts_with('.') || name == "target" || folder.join("CACHEDIR.TAG").exists()
-}
-
-fn of_file(path: &Path) -> Option<u32> {
-    let is_lock_file = path.ends_with("Cargo.lock");
-    if !(is_lock_file || path.extension()? == "rs") || !path.is_file() {
-        return None;
-    }
-    let text = std::fs::read_to_string(path).ok()?;
-    let (mut lines, _) = without_comments(&text, 0);
-    // The rest of a lock file also changes with the versions of cargo and of the members.
-    lines.retain(|it| !is_lock_file || it.starts_with("source") || it.starts_with("checksum"));
-    let words = String::from_iter(lines.into_iter().flat_map(str::split_whitespace));
-    (!words.is_empty()).then(|| hash_of(0, &words))
 }
