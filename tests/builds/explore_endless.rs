@@ -511,6 +511,36 @@ fn a_stall_outlasts_a_loop_of_the_other_thread() {
 }
 
 #[test]
+fn a_stall_outlasts_yields_even_before_the_first_step_of_a_thread() {
+    let tests = "
+    #[test] fn yields_in_a_gap() {
+        let (has_begun, has_ended) = (AtomicBool::new(false), AtomicBool::new(false));
+        thread::scope(|scope| {
+            scope.spawn(|| { has_begun.store(true, SeqCst); has_ended.store(true, SeqCst) });
+            while !has_begun.load(SeqCst) { thread::yield_now() }
+            for _ in 0..100 { thread::yield_now() }
+            assert!(has_ended.load(SeqCst));
+        });
+    }
+    #[test] fn one_starts_late() {
+        let is_up: [AtomicBool; 4] = Default::default();
+        thread::scope(|scope| {
+            scope.spawn(|| is_up[0].store(true, SeqCst));
+            scope.spawn(|| is_up[1].store(true, SeqCst));
+            scope.spawn(|| is_up[2].store(true, SeqCst));
+            scope.spawn(|| is_up[3].store(true, SeqCst));
+            for _ in 0..100 { thread::yield_now() }
+            assert_ne!(is_up.each_ref().map(|it| it.load(SeqCst)), [true, false, true, true]);
+        });
+    }";
+    for seed in ["0", "1", "2"] {
+        explore("yields", tests, &["--executions=100", "--seed", seed])
+            .assert_exit(1, "test yields_in_a_gap ... FAILED")
+            .assert_exit(1, "test one_starts_late ... FAILED");
+    }
+}
+
+#[test]
 fn a_small_test_gets_every_schedule_with_few_preemptions() {
     let tests = "
     #[test] fn all_count() {

@@ -6,13 +6,15 @@
 
 use super::Execution;
 use crate::random::{Random, mix};
-use crate::shared::{Sites, StallPlan, Strategy};
+use crate::shared::{Policy, Sites, StallPlan, Strategy};
 
 /// The number of counters, which the call sites share by their hashes.
 const N_COUNTERS: usize = 4_096;
 /// The numbers of stalls that halve the chance of another: at a site, and of one thread or task there.
 const SITE_HALF_LIFE: u8 = 16;
 const ACTOR_HALF_LIFE: u8 = 2;
+/// The number of yields that the stalls of one execution outlast.
+const OUTLASTED_YIELDS_MAX: u32 = 256;
 
 /// A call site, and a hash of the thread or task that has reached it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,6 +35,9 @@ pub(super) struct Stalls {
     due: Option<(usize, Visit)>,
     /// The thread that stalled last, until it goes on.
     stalled: Option<usize>,
+    /// `true` if the stalled thread would next get its turn because another has yielded.
+    has_yield: bool,
+    n_outlasted_yields: u32,
     /// The visit at which the running task or joined future should yield.
     due_yield: Option<Visit>,
     /// The stall that the last decision has made.
@@ -40,6 +45,23 @@ pub(super) struct Stalls {
 }
 
 impl Execution {
+    /// Returns `true` if a thread may stall at the step that it has reached.
+    pub(super) fn may_stall(&self, me: usize) -> bool {
+        let plan = &self.shared.plan;
+        // A thread's first step ends no gap. But no policy lets one new thread start late and all others early.
+        let stalls_at_start = self.is_eager_sweep() && plan.stalls.sites == Sites::Stacks;
+        plan.strategy == Strategy::Stalls && (me == self.last || stalls_at_start)
+    }
+
+    /// Lets a stall outlast a yield, which does nothing on an idle processor. The other passes of the sweep end it there.
+    pub(super) fn outlast_yield(&mut self) {
+        self.sampler.stalls.has_yield = self.is_eager_sweep();
+    }
+
+    fn is_eager_sweep(&self) -> bool {
+        self.shared.plan.stalls.n_new_sites > 0 && self.shared.plan.policy == Policy::Eager
+    }
+
     /// Decides whether a thread should stall before the step that it is about to take.
     pub(super) fn consider_stall(&mut self, me: usize) {
         let is_eligible = if self.shared.plan.stalls.needs_meeting {
@@ -121,6 +143,8 @@ impl Stalls {
             n_stalls: [0; N_COUNTERS],
             due: None,
             stalled: None,
+            has_yield: false,
+            n_outlasted_yields: 0,
             due_yield: None,
             taken: None,
         }
@@ -129,12 +153,19 @@ impl Stalls {
     /// Returns the thread that runs in place of the last of `stack`, if that one stalls.
     pub(super) fn pick(&mut self, stack: &[usize]) -> Option<usize> {
         let (top, others) = stack.split_last()?;
+        if self.stalled == Some(*top)
+            && std::mem::take(&mut self.has_yield)
+            && self.n_outlasted_yields < OUTLASTED_YIELDS_MAX
+        {
+            self.n_outlasted_yields += 1;
+            return others.last().copied();
+        }
         let (_, visit) = self.due.take_if(|(due, _)| due == top)?;
         if self.plan.is_exclusive && self.stalled.is_some_and(|thread| others.contains(&thread)) {
             return None;
         }
         self.count(visit);
-        self.stalled = Some(*top);
+        (self.stalled, self.has_yield) = (Some(*top), false);
         others.last().copied()
     }
 

@@ -12,7 +12,7 @@ use super::tracer::Tracer;
 use super::{Access, Execution, switch, with};
 use crate::faults::FaultKind;
 use crate::random::mix;
-use crate::shared::{Choice, EventKind, Policy, Seen, Stop, Strategy, THREADS_MAX};
+use crate::shared::{Choice, EventKind, Policy, Seen, Stop, THREADS_MAX};
 use crate::sys;
 
 /// The number of steps with a choice after which an execution is cut off, and the number of all
@@ -366,8 +366,7 @@ impl Execution {
         if pause == Pause::Blocks {
             self.run_stack.remove(me);
             self.sampler.blocks(me);
-        } else if self.shared.plan.strategy == Strategy::Stalls && me == self.last {
-            // The first step of a thread ends no gap, and the policy has placed it already.
+        } else if self.may_stall(me) {
             self.consider_stall(me);
         } else {
             (self.sampler).reaches(me, site, self.shared.outcome.test_thread);
@@ -424,6 +423,7 @@ impl Execution {
             self.shared.outcome.n_choices += 1;
             if let Some(thread) = yielding.filter(|thread| options.contains(thread)) {
                 self.run_stack.note_yield(thread);
+                self.outlast_yield();
             }
             let is_spinning = self.n_quiet_steps >= u64::from(QUIET_STREAK_MAX);
             self.run_stack.count_step(self.top(last).site, is_spinning);
