@@ -314,6 +314,30 @@ fn an_accepted_race_hides_none_of_a_caller_that_loses_its_lock() {
 }
 
 #[test]
+fn an_accepted_race_hides_no_new_interruption_of_its_update() {
+    let source = "use std::sync::{Mutex, atomic::{AtomicU32, Ordering::SeqCst}};
+    fn hit(hits: &AtomicU32, lock: &Mutex<()>) {
+        let _guard = lock.lock().unwrap();
+        hits.store(hits.load(SeqCst) + 1, SeqCst)
+    }
+    fn import(hits: &AtomicU32, lock: &Mutex<()>) {
+        let _held = lock.lock().unwrap();
+        hits.fetch_add(100, SeqCst);
+    }
+    #[test] fn totals() {
+        let (hits, lock) = Default::default();
+        std::thread::scope(|scope| {
+            scope.spawn(|| hit(&hits, &lock));
+            scope.spawn(|| hits.fetch_add(1, SeqCst));
+            scope.spawn(|| import(&hits, &lock));
+        });
+        assert_eq!(hits.into_inner(), 102);
+    }";
+    let changed = source.replace("let _held = lock.lock().unwrap();", "let _ = lock;");
+    check_new_race("explore-accept-new-writer", source, &changed);
+}
+
+#[test]
 fn an_accepted_race_hides_none_that_a_data_file_opens() {
     let scratch = Scratch::with_warm_target("explore-accept-unlisted-race");
     scratch.package(&TWO_RACES.replace("false]", "std::path::Path::new(\"rare\").exists()]"));

@@ -12,7 +12,7 @@ use crate::search::explain::cause::Cause;
 use crate::search::trace::frames::{Code, Frame};
 use crate::search::trace::resolved::{Step, Trace};
 
-/// The kinds of race, of which none has a fingerprint of another.
+/// The kinds of race, which give a path different fingerprints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     /// The race interrupts an update, as between a `load` and a `store`.
@@ -66,7 +66,7 @@ impl Fingerprinter {
             paths: Vec::new(),
             interrupted: self.of_interrupted_calls(places, trace),
         };
-        let Some(steps @ [_, late]) = cause.racing_steps() else {
+        let Some(steps @ [early, late]) = cause.racing_steps() else {
             return Some(race);
         };
         if let Some(ends @ [_, second]) = cause.interrupted_update() {
@@ -79,6 +79,14 @@ impl Fingerprinter {
             {
                 (race.entries)
                     .extend(ends.map(|end| self.of_path(places, race.kind, end, callers)));
+            }
+            // Otherwise the statement that interrupts the update may be the new one.
+            if callers_of(second, early).is_none()
+                && let Some((frame, callers)) = path_in_workspace(early)
+            {
+                let path = self.of_path(places, Kind::Order, frame, callers);
+                race.paths.push(path);
+                race.entries.insert(path);
             }
         } else if let [Some(early), Some(late)] = steps.map(path_in_workspace) {
             race.kind = Kind::Order;
