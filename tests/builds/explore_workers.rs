@@ -126,6 +126,13 @@ mod tests {
         std::future::pending().await
     }
     #[tokio::test(start_paused = true)]
+    async fn sleeps_for_years() {
+        tokio::spawn(async { loop { time::sleep(SECOND).await } });
+        for _ in 0..100 { time::sleep(10 * DAY).await }
+    }
+    #[tokio::test(start_paused = true)]
+    async fn counts_off_a_day() { tick(8_640_000, SECOND / 100).await }
+    #[tokio::test(start_paused = true)]
     async fn rare_lease() {
         tokio::spawn(async { loop { time::sleep(60 * SECOND).await } });
         if two_tasks_lose_one().await { time::sleep(30 * DAY).await }
@@ -189,6 +196,8 @@ static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
             "interlock.toml",
             "test.'tests::racy_and_expensive'.steps = 100_000
             test.'tests::endless_wait'.steps = 4_000_000
+            test.'tests::sleeps_for_years'.steps = 4_000_000
+            test.'tests::counts_off_a_day'.steps = 4_000_000
             test.'tests::rare_lease'.steps = 2_000_000",
         );
     let variables = [("CARGO_TARGET_DIR", &*scratch("target"))];
@@ -236,9 +245,11 @@ fn a_race_between_tasks_is_found_and_named() {
 
 #[test]
 fn a_wait_on_a_paused_clock_is_a_hang_unless_a_deadline_ends_it() {
-    let (hang, lease) = (result("endless_wait"), result("rare_lease"));
+    let hang = result("endless_wait");
     assert_eq!(hang["outcome"], "failed", "{hang}");
-    assert_eq!(lease["outcome"], "not-explored", "{lease}");
+    for lease in ["rare_lease", "sleeps_for_years", "counts_off_a_day"].map(result) {
+        assert_eq!(lease["outcome"], "not-explored", "{lease}");
+    }
 }
 
 #[test]

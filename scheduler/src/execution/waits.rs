@@ -124,6 +124,11 @@ impl Execution {
     }
 
     pub(super) fn reset_watchdog(&mut self) {
+        self.shared.outcome.has_gone_on_after_leap = self.leaps.n_done > 0;
+        self.restart_wait();
+    }
+
+    fn restart_wait(&mut self) {
         let longest_ns = &mut self.shared.outcome.longest_wait_ns;
         *longest_ns = (*longest_ns).max(self.clock.now_ns - self.watchdog.since_ns);
         self.watchdog = Watchdog {
@@ -382,7 +387,7 @@ impl Execution {
                 n_idle_waits,
             };
             self.sleep_until(self.clock.now_ns + self.patient_wait_ns() / N_LEAPS);
-            self.reset_watchdog();
+            self.restart_wait();
         }
         is_due
     }

@@ -51,6 +51,8 @@ pub(crate) struct Outcome {
     pub(crate) delay_ns: u64,
     /// The virtual time of the longest wait after which the test's function has gone on.
     pub(crate) longest_wait_ns: u64,
+    /// `true` if that function has gone on since the clock first leapt.
+    pub(crate) has_gone_on_after_leap: bool,
     /// `true` if the test has slept while it had a child process.
     pub(crate) sleeps_beside_child: bool,
     /// `true` if it has started one before it had waited for another.

@@ -5,6 +5,8 @@
 //! workers can. Tokio pauses its clock only on one thread, so these executions have an ordinary runtime, and
 //! virtual time only jumps. They end where the test could tell, as at its first `advance` or `pause`.
 
+use std::time::Duration;
+
 use super::plans::{N_EXTREME, N_OPENING};
 use super::stages::{NO_LIMIT_SHIFT, UNCOUNTED_FACTOR};
 use super::sweep::Sweep;
@@ -24,6 +26,9 @@ const WORK_DIVISOR: u64 = 8;
 /// The work of each sample of the opening that exceeds that: a part of `--steps`, and enough to start the workers.
 const OPENING_DIVISOR: u64 = 32;
 const OPENING_WORK_MIN: u64 = 20_000;
+/// The most timers in a simulated second at which the plain run that confirms a hang gets through a day. Only that
+/// tells a hang from a lease whose ticks are counted.
+const TIMERS_PER_SECOND_MAX: u64 = 4;
 
 /// The time for which an execution may wait while timers fire, as its plan has it.
 #[derive(Clone, Copy)]
@@ -150,7 +155,9 @@ impl Search<'_> {
         }
         let plan = serial_plan(cut, self.budget.steps.div_ceil(WAITING_DIVISOR));
         let run = self.run_uncounted(&Schedule::of(plan))?;
-        if run.ending != Ending::OnlyTimers {
+        let seconds = Duration::from_nanos(run.outcome.now_ns).as_secs();
+        let is_slow = run.outcome.usage.n_idle_waits <= TIMERS_PER_SECOND_MAX * (seconds + 1);
+        if run.ending != Ending::OnlyTimers || !is_slow {
             return Ok(());
         }
         let patient = Plan {
@@ -161,7 +168,7 @@ impl Search<'_> {
         };
         let patient = self.run_uncounted(&Schedule::of(patient))?;
         if !matches!(patient.ending, Ending::Steps | Ending::OnlyTimers)
-            || self.passes_after_leap(&run)?
+            || self.any_leap(&run, |it| it.outcome.has_gone_on_after_leap)?
         {
             return Ok(());
         }

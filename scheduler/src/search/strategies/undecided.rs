@@ -106,7 +106,10 @@ impl Search<'_> {
             self.allow_for(&patient);
             return Ok(patient);
         }
-        if patient.ending == Ending::Steps && polls && self.passes_after_leap(&run)? {
+        if patient.ending == Ending::Steps
+            && polls
+            && self.any_leap(&run, |it| it.ending == Ending::Passed)?
+        {
             self.note_undecided(&patient);
             return Err(Halt::CutOff(TruncationReason::MayRepeat));
         }
@@ -114,15 +117,19 @@ impl Search<'_> {
         Ok(run)
     }
 
-    /// Returns `true` if a distant deadline ends an execution whose ticks are too many to follow.
-    pub(super) fn passes_after_leap(&mut self, run: &Run) -> Result<bool, Halt> {
+    /// Repeats an execution whose ticks are too many to follow, with a clock that leaps to distant deadlines.
+    pub(super) fn any_leap(
+        &mut self,
+        run: &Run,
+        is_wanted: fn(&Run) -> bool,
+    ) -> Result<bool, Halt> {
         let mut leaping = run.schedule.clone();
         leaping.plan.leaps = true;
         leaping.plan.steps_max = run.outcome.n_steps;
         let far = run.outcome.is_clock_paused.then_some(FAR_LEAP_SHIFT);
         for shift in [0].into_iter().chain(far) {
             leaping.plan.patience_shift = shift;
-            if self.run_uncounted(&leaping)?.ending == Ending::Passed {
+            if is_wanted(&self.run_uncounted(&leaping)?) {
                 return Ok(true);
             }
         }
