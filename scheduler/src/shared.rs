@@ -243,6 +243,8 @@ pub(crate) struct Plan {
     pub(crate) leaps: bool,
     /// The number of times that the time slice of a policy is doubled.
     pub(crate) slice_shift: u8,
+    /// The time for which a policy keeps threads that were passed over behind those that yield or loop.
+    pub(crate) hold_us: u32,
     /// `true` if loggers take no steps.
     pub(crate) mutes_loggers: bool,
     pub(crate) faults: FaultPlan,
@@ -401,6 +403,8 @@ pub(crate) enum Sites {
     Stacks,
     /// By the calls in the workspace that lead to the step, and to the one before it.
     Gaps,
+    /// By the thread, which so stalls only at its first step where threads meet.
+    Threads,
 }
 
 /// The default order of threads (`execution/policy.rs`).

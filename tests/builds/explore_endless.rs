@@ -523,20 +523,36 @@ fn a_stall_outlasts_yields_even_before_the_first_step_of_a_thread() {
         });
     }
     #[test] fn one_starts_late() {
-        let is_up: [AtomicBool; 4] = Default::default();
+        let is_up: [AtomicBool; 6] = Default::default();
         thread::scope(|scope| {
-            scope.spawn(|| is_up[0].store(true, SeqCst));
-            scope.spawn(|| is_up[1].store(true, SeqCst));
-            scope.spawn(|| is_up[2].store(true, SeqCst));
-            scope.spawn(|| is_up[3].store(true, SeqCst));
+            for is_up in &is_up { scope.spawn(|| is_up.store(true, SeqCst)); }
             for _ in 0..100 { thread::yield_now() }
-            assert_ne!(is_up.each_ref().map(|it| it.load(SeqCst)), [true, false, true, true]);
+            let late = Vec::from_iter((0..6).filter(|at| !is_up[*at].load(SeqCst)));
+            assert_ne!(late, [3]);
         });
+    }
+    fn has_started_while(mut waits: impl FnMut(u32) -> bool) -> bool {
+        let is_up = AtomicBool::new(false);
+        thread::scope(|scope| {
+            scope.spawn(|| is_up.store(true, SeqCst));
+            (0..).take_while(|round| waits(*round)).any(|_| is_up.load(SeqCst))
+        })
+    }
+    #[test] fn yields_for_long() { assert!(has_started_while(|round| { thread::yield_now(); round < 5_000 })) }
+    #[test] fn spins_for_long() { assert!(has_started_while(|round| round < 10_000)) }
+    #[test] fn yields_for_ever() { assert!(has_started_while(|_| { thread::yield_now(); true })) }
+    #[test] fn yields_past_the_delay() {
+        let start = std::time::Instant::now();
+        assert!(has_started_while(|_| { thread::yield_now(); start.elapsed().as_millis() < 12 }))
     }";
     for seed in ["0", "1", "2"] {
         explore("yields", tests, &["--executions=100", "--seed", seed])
             .assert_exit(1, "test yields_in_a_gap ... FAILED")
-            .assert_exit(1, "test one_starts_late ... FAILED");
+            .assert_exit(1, "test one_starts_late ... FAILED")
+            .assert_exit(1, "test yields_for_long ... FAILED")
+            .assert_exit(1, "test spins_for_long ... FAILED")
+            .assert_exit(1, "test yields_for_ever ... ok")
+            .assert_exit(1, "test yields_past_the_delay ... ok");
     }
 }
 

@@ -369,11 +369,11 @@ fn an_accepted_race_excuses_no_failure_of_the_run_that_selects_its_test() {
         }}"#
     );
     scratch.package(&source);
-    (scratch.run(&["test", "--explore", "--executions=40", "--accept"]))
+    (scratch.run(&["test", "--explore", "--executions=30", "--accept"]))
         .assert_exit(0, "accepted (fails)");
     scratch.commit();
     scratch.package(&source.replace("counts() {", "counts() { drop(String::new());"));
-    let since = || scratch.run(&["test", "--explore", "--executions=40", "--since=HEAD"]);
+    let since = || scratch.run(&["test", "--explore", "--executions=30", "--since=HEAD"]);
     since().assert_exit(0, "1 accepted");
     let mut client = std::net::TcpStream::connect(server).unwrap();
     client.write_all(b"fresh").unwrap();

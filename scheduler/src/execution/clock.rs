@@ -269,6 +269,10 @@ impl Execution {
 
     /// Returns the time of a step, which grows while the threads are busy.
     fn busy_step_ns(&mut self) -> u64 {
+        // The threads then wait for the held one, and not for a timer.
+        if self.run_stack.is_holding() {
+            return STEP_NS;
+        }
         let clock = &mut self.clock;
         clock.n_busy_steps += 1;
         if self.shared.plan.has_steady_clock || clock.n_busy_steps <= BUSY_STEPS {

@@ -4,6 +4,9 @@
 //! the others have work, and the token of a long execution stays short. This is a delaying scheduler:
 //! Emmi, Qadeer and Rakamarić, "Delay-Bounded Scheduling", POPL 2011.
 //!
+//! A yield of the others, or the end of their slice, would give it the turn. A plan's *hold* keeps it at the bottom for
+//! some more time, as if it had lost its processor while they have theirs.
+//!
 //! Replay tokens depend on every rule and number here.
 
 use std::collections::HashSet;
@@ -47,6 +50,22 @@ pub(super) struct RunStack {
     /// The number of yields since a thread last blocked or was demoted.
     n_yields: u32,
     sites: HashSet<u64, BuildHasherDefault<AddressHasher>>,
+    hold: Hold,
+}
+
+/// The state of a plan's hold.
+#[derive(Default)]
+struct Hold {
+    /// The thread that a decision has passed over, until it runs.
+    thread: Option<usize>,
+    /// `true` once another thread has ended its turn.
+    is_running: bool,
+    /// `true` if one has just done so after the hold's time.
+    was_too_short: bool,
+    /// The time that all holds of the execution still have.
+    left_ns: u64,
+    /// The virtual time of the last step.
+    now_ns: u64,
 }
 
 /// Returns the `slice_shift` with which a thread that was passed over waits for about `delay_ns` of real time.
@@ -71,7 +90,26 @@ impl RunStack {
             n_io_steps_left: 0,
             n_yields: 0,
             sites: HashSet::default(),
+            hold: Hold {
+                left_ns: u64::from(plan.hold_us) * 1_000,
+                ..Hold::default()
+            },
         }
+    }
+
+    /// Returns `true` if a thread waits only because of the hold.
+    pub(super) fn is_holding(&self) -> bool {
+        self.hold.is_running && self.hold.left_ns > 0
+    }
+
+    /// Counts a step to the hold. Returns `true` if a longer one would have changed the order at this step.
+    pub(super) fn spend_hold(&mut self, now_ns: u64) -> bool {
+        let hold = &mut self.hold;
+        let passed_ns = now_ns.saturating_sub(std::mem::replace(&mut hold.now_ns, now_ns));
+        if hold.is_running {
+            hold.left_ns = hold.left_ns.saturating_sub(passed_ns.max(REAL_STEP_NS));
+        }
+        std::mem::take(&mut hold.was_too_short)
     }
 
     /// Returns the threads. The last one runs by default.
@@ -123,7 +161,7 @@ impl RunStack {
     pub(super) fn note_yield(&mut self, thread: usize) {
         self.n_yields += 1;
         if self.policy != Policy::Newest || self.n_yields > IGNORED_YIELDS {
-            self.demote(thread);
+            self.end_turn(thread);
         }
     }
 
@@ -145,7 +183,11 @@ impl RunStack {
         if self.slice_left == 0
             && let Some(&top) = self.threads.last()
         {
-            self.demote(top);
+            // A long slice of work has lasted as long as any hold.
+            if self.slice_max > SLICE_MAX && !is_spinning {
+                self.release();
+            }
+            self.end_turn(top);
             self.slice = (self.slice / 2).max(SLICE_MIN);
             // A slice of a fixed length could always end while a loop holds its lock.
             self.slice_left = self.slice + self.random.next() % SLICE_MIN;
@@ -154,14 +196,40 @@ impl RunStack {
 
     /// Makes a thread the top one, and demotes the one that it replaces.
     pub(super) fn run(&mut self, thread: usize) {
+        if self.hold.thread == Some(thread) {
+            self.release();
+        }
         if let Some(&top) = self.threads.last()
             && top != thread
         {
+            if self.hold.left_ns > 0 {
+                self.hold.thread = Some(top);
+            }
             self.demote(top);
             self.remove(thread);
             self.threads.push(thread);
         }
         self.n_demoted = self.n_demoted.min(self.threads.len() - 1);
+    }
+
+    /// Demotes a thread, but not below a held one.
+    fn end_turn(&mut self, thread: usize) {
+        self.demote(thread);
+        match self.hold.thread.filter(|it| self.threads.contains(it)) {
+            Some(held) if self.hold.left_ns > 0 => {
+                self.hold.is_running = true;
+                self.demote(held);
+            }
+            Some(_) => {
+                self.hold.was_too_short = true;
+                self.release();
+            }
+            None => {}
+        }
+    }
+
+    fn release(&mut self) {
+        (self.hold.thread, self.hold.is_running) = (None, false);
     }
 
     fn demote(&mut self, thread: usize) {
@@ -200,6 +268,26 @@ mod tests {
         stack.run(2);
         stack.admit(&[0, 1, 2, 3, 4], 2, 0);
         assert_eq!(stack.threads(), [1, 4, 3, 2, 0]);
+    }
+
+    #[test]
+    fn a_hold_outlasts_yields_until_its_steps_or_its_time_have_passed() {
+        for (step_ns, n_outlasted) in [(0, 50), (1_000, 10)] {
+            let mut stack = RunStack::new(&Plan {
+                policy: Policy::Eager,
+                hold_us: 10,
+                ..Plan::default()
+            });
+            stack.admit(&[0, 1, 2], 0, 0);
+            stack.run(1);
+            let last_yield = (1..100).find(|n| {
+                assert_eq!(stack.threads()[0], 2);
+                stack.note_yield(stack.threads()[2]);
+                stack.spend_hold(n * step_ns)
+            });
+            assert_eq!(last_yield, Some(n_outlasted + 1));
+            assert_ne!(stack.threads()[0], 2);
+        }
     }
 
     #[test]

@@ -34,6 +34,7 @@ impl Plan {
             granularity: Granularity::Operations,
             max_delay_ns: 0,
             slice_shift: 0,
+            hold_us: 0,
             mutes_loggers: false,
             ..self
         }

@@ -6,15 +6,13 @@
 
 use super::Execution;
 use crate::random::{Random, mix};
-use crate::shared::{Policy, Sites, StallPlan, Strategy};
+use crate::shared::{Sites, StallPlan, Strategy};
 
 /// The number of counters, which the call sites share by their hashes.
 const N_COUNTERS: usize = 4_096;
 /// The numbers of stalls that halve the chance of another: at a site, and of one thread or task there.
 const SITE_HALF_LIFE: u8 = 16;
 const ACTOR_HALF_LIFE: u8 = 2;
-/// The number of yields that the stalls of one execution outlast.
-const OUTLASTED_YIELDS_MAX: u32 = 256;
 
 /// A call site, and a hash of the thread or task that has reached it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,9 +33,6 @@ pub(super) struct Stalls {
     due: Option<(usize, Visit)>,
     /// The thread that stalled last, until it goes on.
     stalled: Option<usize>,
-    /// `true` if the stalled thread would next get its turn because another has yielded.
-    has_yield: bool,
-    n_outlasted_yields: u32,
     /// The visit at which the running task or joined future should yield.
     due_yield: Option<Visit>,
     /// The stall that the last decision has made.
@@ -49,17 +44,8 @@ impl Execution {
     pub(super) fn may_stall(&self, me: usize) -> bool {
         let plan = &self.shared.plan;
         // A thread's first step ends no gap. But no policy lets one new thread start late and all others early.
-        let stalls_at_start = self.is_eager_sweep() && plan.stalls.sites == Sites::Stacks;
-        plan.strategy == Strategy::Stalls && (me == self.last || stalls_at_start)
-    }
-
-    /// Lets a stall outlast a yield, which does nothing on an idle processor. The other passes of the sweep end it there.
-    pub(super) fn outlast_yield(&mut self) {
-        self.sampler.stalls.has_yield = self.is_eager_sweep();
-    }
-
-    fn is_eager_sweep(&self) -> bool {
-        self.shared.plan.stalls.n_new_sites > 0 && self.shared.plan.policy == Policy::Eager
+        plan.strategy == Strategy::Stalls
+            && (me == self.last || plan.stalls.sites == Sites::Threads)
     }
 
     /// Decides whether a thread should stall before the step that it is about to take.
@@ -81,7 +67,8 @@ impl Execution {
 
     /// Decides whether a task or joined future should yield at a site.
     pub(super) fn consider_yield(&mut self, me: usize, site: u64) {
-        if self.shared.plan.strategy == Strategy::Stalls {
+        let plan = &self.shared.plan;
+        if plan.strategy == Strategy::Stalls && plan.stalls.sites != Sites::Threads {
             self.sampler.stalls.due_yield = self.draw_visit(me, !site);
         }
     }
@@ -104,6 +91,7 @@ impl Execution {
         match self.shared.plan.stalls.sites {
             Sites::Stacks => self.top(me).site,
             Sites::Gaps => self.gap(me),
+            Sites::Threads => mix(me as u64, 1),
         }
     }
 
@@ -143,8 +131,6 @@ impl Stalls {
             n_stalls: [0; N_COUNTERS],
             due: None,
             stalled: None,
-            has_yield: false,
-            n_outlasted_yields: 0,
             due_yield: None,
             taken: None,
         }
@@ -153,19 +139,12 @@ impl Stalls {
     /// Returns the thread that runs in place of the last of `stack`, if that one stalls.
     pub(super) fn pick(&mut self, stack: &[usize]) -> Option<usize> {
         let (top, others) = stack.split_last()?;
-        if self.stalled == Some(*top)
-            && std::mem::take(&mut self.has_yield)
-            && self.n_outlasted_yields < OUTLASTED_YIELDS_MAX
-        {
-            self.n_outlasted_yields += 1;
-            return others.last().copied();
-        }
         let (_, visit) = self.due.take_if(|(due, _)| due == top)?;
         if self.plan.is_exclusive && self.stalled.is_some_and(|thread| others.contains(&thread)) {
             return None;
         }
         self.count(visit);
-        (self.stalled, self.has_yield) = (Some(*top), false);
+        self.stalled = Some(*top);
         others.last().copied()
     }
 

@@ -423,10 +423,12 @@ impl Execution {
             self.shared.outcome.n_choices += 1;
             if let Some(thread) = yielding.filter(|thread| options.contains(thread)) {
                 self.run_stack.note_yield(thread);
-                self.outlast_yield();
             }
             let is_spinning = self.n_quiet_steps >= u64::from(QUIET_STREAK_MAX);
             self.run_stack.count_step(self.top(last).site, is_spinning);
+            if self.run_stack.spend_hold(self.clock.now_ns) {
+                self.shared.outcome.end_of_hold = self.shared.outcome.n_decided;
+            }
 
             options.clear();
             options.extend(self.run_stack.threads());

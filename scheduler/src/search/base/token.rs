@@ -11,7 +11,7 @@
 //! After the `o`, `g` marks a build of several members together, `t` varies the time of day, and `w` lets a program wait for ever. `v` ends an execution whose state
 //! repeats, `p` lets a test wait for days, `m` mutes loggers, `k` is the plan's `keeps_workers`, `i` its
 //! `interrupts_calls`, `h` its `watches_call`, `q` its `shares_thread_locals`, `l` with a digit is the plan's `slice_shift`,
-//! and `y` with a hexadecimal digit its `patience_shift`.
+//! `y` with a hexadecimal digit its `patience_shift`, and a number between two `j` its `hold_us`.
 //! Then comes a scenario, between `s` and `_`; one with the long timeout begins with `S`.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
@@ -109,11 +109,12 @@ impl Schedule {
         };
         let slice = format_shift('l', self.plan.slice_shift);
         let wait = format_shift('y', self.plan.patience_shift);
+        let hold = format_hold(self.plan.hold_us);
         let scenario = format_scenario(&self.plan.scenario);
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{members}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{locals}{slice}{wait}{scenario}{set_up}{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{members}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{locals}{slice}{wait}{hold}{scenario}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -152,6 +153,7 @@ impl Schedule {
         let (shares_thread_locals, seed) = letter(&[(true, 'q')], seed).unwrap_or((false, seed));
         let (slice_shift, seed) = split_shift('l', SLICE_SHIFT_MAX, seed)?;
         let (patience_shift, seed) = split_shift('y', PATIENCE_SHIFT_MAX, seed)?;
+        let (hold_us, seed) = split_hold(seed)?;
         let (scenario, seed) = split_scenario(seed)?;
         let (set_up_seed, seed) = match seed.split_once('+') {
             Some((set_up, seed)) => (Some(u64::from_str_radix(set_up, 16).ok()?), seed),
@@ -174,6 +176,7 @@ impl Schedule {
             shares_thread_locals,
             slice_shift,
             patience_shift,
+            hold_us,
             emulation,
             numbers,
             day,
@@ -241,6 +244,18 @@ fn split_shift(letter: char, shift_max: u8, seed: &str) -> Option<(u8, &str)> {
     let (digit, rest) = rest.split_at_checked(1)?;
     let shift = u8::from_str_radix(digit, 16).ok();
     Some((shift.filter(|it| (1..=shift_max).contains(it))?, rest))
+}
+
+fn format_hold(hold_us: u32) -> String {
+    String::from_iter((hold_us > 0).then(|| format!("j{hold_us}j")))
+}
+
+fn split_hold(seed: &str) -> Option<(u32, &str)> {
+    let Some(rest) = seed.strip_prefix('j') else {
+        return Some((0, seed));
+    };
+    let (hold_us, rest) = rest.split_once('j')?;
+    Some((hold_us.parse().ok()?, rest))
 }
 
 fn format_scenario(plan: &ScenarioPlan) -> String {
@@ -402,6 +417,7 @@ mod tests {
                 shares_thread_locals: random.one_in(2),
                 slice_shift: random.among(&[0, 3, SLICE_SHIFT_MAX]),
                 patience_shift: random.among(&[0, 1, PATIENCE_SHIFT_MAX]),
+                hold_us: random.among(&[0, 100, u32::MAX]),
                 is_parallel,
                 may_pause_clock: is_parallel && random.one_in(2),
                 is_unlimited: random.one_in(2),

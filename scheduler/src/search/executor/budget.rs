@@ -49,7 +49,7 @@ pub(crate) struct Budget {
     /// The step count that [`N_COMPLETE_MIN`] executions may have.
     pub(crate) steps: u64,
     /// The step count after which no further execution starts.
-    total_steps: u64,
+    pub(crate) total_steps: u64,
     /// The partial runs of the test's beginning, which come on top.
     pub(crate) beginnings: Beginnings,
 }

@@ -6,6 +6,7 @@ mod control;
 mod dry_run;
 mod endless;
 mod faults;
+mod long_holds;
 mod partial_runs;
 mod paused;
 mod plans;
@@ -104,6 +105,8 @@ struct Search<'a> {
     /// The work of accepted hangs that the budget does not count.
     refunded_work: u64,
     suspects: Suspects,
+    /// The work of the executions that have prolonged a hold, which the budget does not count either.
+    hold_work: u64,
 }
 
 /// Searches a test, and writes the result.
@@ -145,6 +148,7 @@ pub(super) fn search(oracle: Oracle<'_>) {
         put_aside: Vec::new(),
         refunded_work: 0,
         suspects: Suspects::default(),
+        hold_work: 0,
     };
     let result = if settings.search.is_dry_run {
         search.only_dry_run()

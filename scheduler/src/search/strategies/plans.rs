@@ -20,6 +20,8 @@ const EXTREME_POLICIES: [Policy; 3] = [Policy::Newest, Policy::Eager, Policy::Ol
 pub(super) const N_EXTREME: usize = EXTREME_POLICIES.len();
 /// One in so many samples with stalls lets them outlast a loop of the other threads.
 const LONG_STALL_PERIOD: u64 = 3;
+/// The time for which a stall of the sweep outlasts yields at first. A wait that goes on for longer is usually unbounded.
+const SHORT_HOLD_NS: u64 = 100_000;
 
 /// The work of the shortest beginning, that of the shortest run that switches at every call, and the number of times that
 /// each is doubled.
@@ -267,7 +269,9 @@ impl Search<'_> {
         // A stall before an unlock only makes the others wait.
         if matches!(
             sample,
-            Sample::Alternating | Sample::Exclusive(..) | Sample::Sweep(Sites::Gaps, ..)
+            Sample::Alternating
+                | Sample::Exclusive(..)
+                | Sample::Sweep(Sites::Gaps | Sites::Threads, ..)
         ) {
             plan.granularity = Granularity::Reduced;
         }
@@ -291,7 +295,8 @@ impl Search<'_> {
     fn fitted(&self, first: &Run, plan: Plan) -> Plan {
         // The sweep visits a site only once with each policy, which is too seldom to leave this to chance.
         let is_first_visit = plan.stalls.n_new_sites > 0
-            && (plan.stalls.sites, plan.policy) == (Sites::Gaps, Policy::Eager);
+            && plan.policy == Policy::Eager
+            && plan.stalls.sites != Sites::Stacks;
         let has_long_stalls = plan.strategy == Strategy::Stalls
             && plan.stalls.is_exclusive
             && (is_first_visit || plan.seed.is_multiple_of(LONG_STALL_PERIOD))
@@ -304,6 +309,11 @@ impl Search<'_> {
         Plan {
             slice_shift: match has_long_stalls {
                 true => slice_shift_for(self.settings.max_delay_ns.max(whole_ns)),
+                false => 0,
+            },
+            // The other passes of the sweep end a stall at a yield.
+            hold_us: match plan.stalls.n_new_sites > 0 && plan.policy == Policy::Eager {
+                true => (self.settings.max_delay_ns.min(SHORT_HOLD_NS) / 1_000) as u32,
                 false => 0,
             },
             // The samples that look inside the trusted libraries look at loggers too.

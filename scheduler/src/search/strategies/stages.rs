@@ -347,6 +347,9 @@ impl Search<'_> {
     fn sweep_sites(&mut self, first: &Run) -> Result<(), Halt> {
         // A given number of executions leaves room for each stage.
         let n_swept_max = self.budget.n_executions.map_or(u64::MAX, |n| n / 2);
+        if !first.outcome.seen.has(Seen::THREADS) {
+            self.sweep.skip(Sites::Threads);
+        }
         while let Some((sites, policy)) = self.sweep.next()
             && self.totals.n_complete < n_swept_max
         {
@@ -439,6 +442,7 @@ impl Search<'_> {
             self.n_choices[plan.granularity as usize] = run.outcome.n_choices;
             self.coverage.n_sampled += 1;
             self.sweep.note(&plan, run.outcome.n_new_stalls);
+            self.prolong_hold(&plan, &run)?;
         }
         Ok(run)
     }
@@ -448,7 +452,8 @@ impl Search<'_> {
         if self.has_unswept_sites() {
             let shared = self.oracle.runs.server.shared();
             let n_sites = shared.met_gaps.count_without(&shared.stalled_gaps);
-            self.coverage.n_unswept_sites = Some(n_sites);
+            let n_known = self.coverage.n_unswept_sites.unwrap_or(0);
+            self.coverage.n_unswept_sites = Some(n_sites.max(n_known));
         }
     }
 

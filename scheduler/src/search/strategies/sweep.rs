@@ -2,18 +2,22 @@
 //!
 //! Each execution takes the first sites that have had no stall yet, and a pass is over when one finds
 //! none. There are passes for two policies, since a thread is overtaken only by those that have not run.
+//! A last pass lets each thread be the late one, though it may run the same code as the others.
 //!
 //! Suppose that a test runs 10,000 steps at 40 call sites, and has a gap between a `load` and a `store`. A random
 //! switch hits that gap rarely. A stall at each of the 40 sites is sure to, and lets the other threads work in it.
 
 use crate::shared::{Plan, Policy, Sites, StallPlan};
 
-const PASSES: [(Sites, Policy); 4] = [
+const PASSES: [(Sites, Policy); 5] = [
     (Sites::Gaps, Policy::Eager),
     (Sites::Gaps, Policy::Oldest),
     (Sites::Stacks, Policy::Eager),
     (Sites::Stacks, Policy::Oldest),
+    (Sites::Threads, Policy::Eager),
 ];
+/// The most executions of the last pass, which would leave a test with hundreds of threads no samples.
+const THREAD_EXECUTIONS_MAX: u64 = 32;
 /// The work that is spent on a site. A more expensive execution has several stalls, one after the other.
 const SITE_WORK: u64 = 3_000;
 
@@ -40,6 +44,13 @@ impl Sweep {
         }
     }
 
+    /// Leaves out the passes for a kind of sites.
+    pub(super) fn skip(&mut self, skipped: Sites) {
+        for (is_over, (sites, _)) in self.is_over.iter_mut().zip(PASSES) {
+            *is_over |= sites == skipped;
+        }
+    }
+
     /// Returns the kind of sites and the policy of the next execution. The policies take turns.
     pub(super) fn next(&self) -> Option<(Sites, Policy)> {
         let open = (0..PASSES.len()).filter(|pass| !self.is_over[*pass]);
@@ -53,7 +64,9 @@ impl Sweep {
             .position(|pass| *pass == (plan.stalls.sites, plan.policy));
         if let Some(pass) = pass.filter(|_| plan.stalls.n_new_sites > 0) {
             self.n_executions[pass] += 1;
-            self.is_over[pass] = n_new_stalls == 0;
+            self.is_over[pass] = n_new_stalls == 0
+                || (plan.stalls.sites == Sites::Threads
+                    && self.n_executions[pass] == THREAD_EXECUTIONS_MAX);
         }
     }
 }

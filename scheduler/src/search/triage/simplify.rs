@@ -106,6 +106,16 @@ fn remove_deviations(
     run: &mut Run,
     signature: Option<Signature>,
 ) -> Result<(), LimitReached> {
+    // Without a hold, a deviation has less effect.
+    if run.schedule.plan.hold_us > 0 {
+        let mut schedule = run.schedule.clone();
+        schedule.plan.hold_us = 0;
+        limit_steps(oracle, run, &mut schedule);
+        let again = probe_budget.run(oracle, &schedule)?;
+        if fails_alike(oracle, run, &again, signature) {
+            *run = again;
+        }
+    }
     let mut size = run.schedule.deviations.len();
     let mut end = size;
     loop {
