@@ -131,7 +131,7 @@ mod tests {
         for _ in 0..100 { time::sleep(10 * DAY).await }
     }
     #[tokio::test(start_paused = true)]
-    async fn counts_off_a_day() { tick(8_640_000, SECOND / 100).await }
+    async fn counts_off_weeks() { tick(20_000_000, SECOND / 10).await }
     #[tokio::test(start_paused = true)]
     async fn rare_lease() {
         tokio::spawn(async { loop { time::sleep(60 * SECOND).await } });
@@ -197,7 +197,7 @@ static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
             "test.'tests::racy_and_expensive'.steps = 100_000
             test.'tests::endless_wait'.steps = 4_000_000
             test.'tests::sleeps_for_years'.steps = 4_000_000
-            test.'tests::counts_off_a_day'.steps = 4_000_000
+            test.'tests::counts_off_weeks'.steps = 4_000_000
             test.'tests::rare_lease'.steps = 2_000_000",
         );
     let variables = [("CARGO_TARGET_DIR", &*scratch("target"))];
@@ -247,7 +247,7 @@ fn a_race_between_tasks_is_found_and_named() {
 fn a_wait_on_a_paused_clock_is_a_hang_unless_a_deadline_ends_it() {
     let hang = result("endless_wait");
     assert_eq!(hang["outcome"], "failed", "{hang}");
-    for lease in ["rare_lease", "sleeps_for_years", "counts_off_a_day"].map(result) {
+    for lease in ["rare_lease", "sleeps_for_years", "counts_off_weeks"].map(result) {
         assert_eq!(lease["outcome"], "not-explored", "{lease}");
     }
 }
