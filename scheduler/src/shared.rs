@@ -405,6 +405,17 @@ pub(crate) enum Sites {
     Gaps,
     /// By the thread, which so stalls only at its first step where threads meet.
     Threads,
+    /// By the stack of a thread that yields or spins. All the others stall there.
+    Waits,
+    /// By the stacks of a step and of the one before it, which tells the moment after an operation from that before it.
+    Steps,
+}
+
+impl Sites {
+    /// Returns `true` if only whole threads stall, and no task.
+    pub(crate) fn are_of_threads(self) -> bool {
+        matches!(self, Sites::Threads | Sites::Waits | Sites::Steps)
+    }
 }
 
 /// The default order of threads (`execution/policy.rs`).

@@ -540,6 +540,35 @@ fn a_stall_outlasts_yields_even_before_the_first_step_of_a_thread() {
     }
     #[test] fn yields_for_long() { assert!(has_started_while(|round| { thread::yield_now(); round < 5_000 })) }
     #[test] fn spins_for_long() { assert!(has_started_while(|round| round < 10_000)) }
+    fn yields_until(is_done: impl Fn() -> bool) -> bool { (0..1_000).any(|_| { thread::yield_now(); is_done() }) }
+    #[test] fn all_start_late() {
+        let n_up = AtomicU64::new(0);
+        thread::scope(|scope| {
+            for _ in 0..4 { scope.spawn(|| n_up.fetch_add(1, SeqCst)); }
+            assert!(yields_until(|| n_up.load(SeqCst) > 0));
+        });
+    }
+    #[test] fn ends_late() {
+        let idle = thread::spawn(|| ());
+        assert!(yields_until(|| idle.is_finished()));
+    }
+    #[test] fn ends_late_after_its_signal() {
+        let is_done = AtomicBool::new(false);
+        thread::scope(|scope| {
+            let worker = scope.spawn(|| is_done.store(true, SeqCst));
+            while !is_done.load(SeqCst) { thread::yield_now() }
+            assert!(yields_until(|| worker.is_finished()));
+        });
+    }
+    #[test] fn is_late_the_second_time() {
+        let ((sender, jobs), done) = (mpsc::channel(), Arc::new(AtomicU64::new(0)));
+        let own = done.clone();
+        thread::spawn(move || for job in jobs { own.store(job, SeqCst) });
+        sender.send(1).unwrap();
+        while done.load(SeqCst) != 1 { thread::yield_now() }
+        sender.send(2).unwrap();
+        assert!(yields_until(|| done.load(SeqCst) == 2));
+    }
     #[test] fn yields_for_ever() { assert!(has_started_while(|_| { thread::yield_now(); true })) }
     #[test] fn yields_past_the_delay() {
         let start = std::time::Instant::now();
@@ -551,6 +580,10 @@ fn a_stall_outlasts_yields_even_before_the_first_step_of_a_thread() {
             .assert_exit(1, "test one_starts_late ... FAILED")
             .assert_exit(1, "test yields_for_long ... FAILED")
             .assert_exit(1, "test spins_for_long ... FAILED")
+            .assert_exit(1, "test all_start_late ... FAILED")
+            .assert_exit(1, "test ends_late ... FAILED")
+            .assert_exit(1, "test ends_late_after_its_signal ... FAILED")
+            .assert_exit(1, "test is_late_the_second_time ... FAILED")
             .assert_exit(1, "test yields_for_ever ... ok")
             .assert_exit(1, "test yields_past_the_delay ... ok");
     }

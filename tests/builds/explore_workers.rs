@@ -132,6 +132,15 @@ mod tests {
     }
     #[tokio::test(start_paused = true)]
     async fn counts_off_weeks() { tick(20_000_000, SECOND / 10).await }
+    #[tokio::test]
+    async fn settles() {
+        async fn settle() { for _ in 0..1_000 { tokio::task::yield_now().await } }
+        let count = Arc::new(AtomicU32::new(0));
+        let own = count.clone();
+        tokio::spawn(async move { add(&own) });
+        settle().await;
+        assert_eq!(count.load(SeqCst), 1);
+    }
     #[tokio::test(start_paused = true)]
     async fn rare_lease() {
         tokio::spawn(async { loop { time::sleep(60 * SECOND).await } });
@@ -250,6 +259,15 @@ fn a_wait_on_a_paused_clock_is_a_hang_unless_a_deadline_ends_it() {
     for lease in ["rare_lease", "sleeps_for_years", "counts_off_weeks"].map(result) {
         assert_eq!(lease["outcome"], "not-explored", "{lease}");
     }
+    // Nothing tells this one from a hang, so it gets the line of its wait.
+    let lease = result("counts_off_weeks").to_string();
+    assert!(lease.contains("the test waits at src/lib.rs:"), "{lease}");
+}
+
+#[test]
+fn a_test_for_one_thread_may_rely_on_many_yields() {
+    let test = result("settles");
+    assert_eq!(test["outcome"], "ok", "{test}");
 }
 
 #[test]

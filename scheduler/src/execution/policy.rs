@@ -5,7 +5,8 @@
 //! Emmi, Qadeer and Rakamarić, "Delay-Bounded Scheduling", POPL 2011.
 //!
 //! A yield of the others, or the end of their slice, would give it the turn. A plan's *hold* keeps it at the bottom for
-//! some more time, as if it had lost its processor while they have theirs.
+//! some more time, as if it had lost its processor while they have theirs. Under [`Policy::Oldest`], the hold keeps all
+//! threads behind the one that the decision has picked.
 //!
 //! Replay tokens depend on every rule and number here.
 
@@ -56,16 +57,22 @@ pub(super) struct RunStack {
 /// The state of a plan's hold.
 #[derive(Default)]
 struct Hold {
-    /// The thread that a decision has passed over, until it runs.
-    thread: Option<usize>,
-    /// `true` once another thread has ended its turn.
+    held: Option<Held>,
+    /// `true` once a turn would have ended without the hold.
     is_running: bool,
-    /// `true` if one has just done so after the hold's time.
+    /// `true` if one has just ended after the hold's time.
     was_too_short: bool,
     /// The time that all holds of the execution still have.
     left_ns: u64,
     /// The virtual time of the last step.
     now_ns: u64,
+}
+
+/// The threads that a decision has passed over, until one of them runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Held {
+    One(usize),
+    AllBut(usize),
 }
 
 /// Returns the `slice_shift` with which a thread that was passed over waits for about `delay_ns` of real time.
@@ -100,6 +107,10 @@ impl RunStack {
     /// Returns `true` if a thread waits only because of the hold.
     pub(super) fn is_holding(&self) -> bool {
         self.hold.is_running && self.hold.left_ns > 0
+    }
+
+    pub(super) fn forgo_hold(&mut self) {
+        self.hold = Hold::default();
     }
 
     /// Counts a step to the hold. Returns `true` if a longer one would have changed the order at this step.
@@ -196,14 +207,19 @@ impl RunStack {
 
     /// Makes a thread the top one, and demotes the one that it replaces.
     pub(super) fn run(&mut self, thread: usize) {
-        if self.hold.thread == Some(thread) {
-            self.release();
+        match self.hold.held {
+            Some(Held::One(held)) if held == thread => self.release(),
+            Some(Held::AllBut(free)) if free != thread => self.release(),
+            _ => {}
         }
         if let Some(&top) = self.threads.last()
             && top != thread
         {
             if self.hold.left_ns > 0 {
-                self.hold.thread = Some(top);
+                self.hold.held = Some(match self.policy {
+                    Policy::Oldest => Held::AllBut(thread),
+                    _ => Held::One(top),
+                });
             }
             self.demote(top);
             self.remove(thread);
@@ -214,22 +230,23 @@ impl RunStack {
 
     /// Demotes a thread, but not below a held one.
     fn end_turn(&mut self, thread: usize) {
-        self.demote(thread);
-        match self.hold.thread.filter(|it| self.threads.contains(it)) {
-            Some(held) if self.hold.left_ns > 0 => {
-                self.hold.is_running = true;
-                self.demote(held);
-            }
-            Some(_) => {
-                self.hold.was_too_short = true;
-                self.release();
-            }
-            None => {}
+        if self.hold.held.is_some() && self.hold.left_ns == 0 {
+            self.hold.was_too_short = true;
+            self.release();
+        }
+        self.hold.is_running = self.hold.held.is_some();
+        if self.hold.held != Some(Held::AllBut(thread)) {
+            self.demote(thread);
+        }
+        if let Some(Held::One(held)) = self.hold.held
+            && self.threads.contains(&held)
+        {
+            self.demote(held);
         }
     }
 
     fn release(&mut self) {
-        (self.hold.thread, self.hold.is_running) = (None, false);
+        (self.hold.held, self.hold.is_running) = (None, false);
     }
 
     fn demote(&mut self, thread: usize) {

@@ -31,6 +31,8 @@ pub(super) struct Stalls {
     n_stalls: [u8; N_COUNTERS],
     /// The thread that is at a step where it should stall.
     due: Option<(usize, Visit)>,
+    /// The thread that waits actively, and for which all others should stall.
+    due_wait: Option<(usize, Visit)>,
     /// The thread that stalled last, until it goes on.
     stalled: Option<usize>,
     /// The visit at which the running task or joined future should yield.
@@ -43,9 +45,15 @@ impl Execution {
     /// Returns `true` if a thread may stall at the step that it has reached.
     pub(super) fn may_stall(&self, me: usize) -> bool {
         let plan = &self.shared.plan;
-        // A thread's first step ends no gap. But no policy lets one new thread start late and all others early.
         plan.strategy == Strategy::Stalls
-            && (me == self.last || plan.stalls.sites == Sites::Threads)
+            && match plan.stalls.sites {
+                // The first step of a thread ends no gap, and the policy has placed it already.
+                Sites::Stacks | Sites::Gaps => me == self.last,
+                Sites::Threads => true,
+                Sites::Waits => false,
+                // The test's thread is the one that waits.
+                Sites::Steps => me == self.last && !self.is_test_thread(me),
+            }
     }
 
     /// Decides whether a thread should stall before the step that it is about to take.
@@ -65,10 +73,19 @@ impl Execution {
         stalls.due = visit.flatten().map(|visit| (me, visit));
     }
 
+    /// Decides whether a thread that yields or spins should keep its turn.
+    pub(super) fn consider_long_wait(&mut self, me: usize) {
+        let plan = &self.shared.plan;
+        if plan.strategy == Strategy::Stalls && plan.stalls.sites == Sites::Waits {
+            let visit = self.draw_visit(me, self.site_of_stall(me));
+            self.sampler.stalls.due_wait = visit.map(|visit| (me, visit));
+        }
+    }
+
     /// Decides whether a task or joined future should yield at a site.
     pub(super) fn consider_yield(&mut self, me: usize, site: u64) {
         let plan = &self.shared.plan;
-        if plan.strategy == Strategy::Stalls && plan.stalls.sites != Sites::Threads {
+        if plan.strategy == Strategy::Stalls && !plan.stalls.sites.are_of_threads() {
             self.sampler.stalls.due_yield = self.draw_visit(me, !site);
         }
     }
@@ -92,6 +109,8 @@ impl Execution {
             Sites::Stacks => self.top(me).site,
             Sites::Gaps => self.gap(me),
             Sites::Threads => mix(me as u64, 1),
+            Sites::Waits => mix(self.top(me).site, 2),
+            Sites::Steps => mix(self.top(me).site, self.threads[me].last_site),
         }
     }
 
@@ -130,6 +149,7 @@ impl Stalls {
             random: Random(mix(seed, 5)),
             n_stalls: [0; N_COUNTERS],
             due: None,
+            due_wait: None,
             stalled: None,
             due_yield: None,
             taken: None,
@@ -138,6 +158,10 @@ impl Stalls {
 
     /// Returns the thread that runs in place of the last of `stack`, if that one stalls.
     pub(super) fn pick(&mut self, stack: &[usize]) -> Option<usize> {
+        if let Some((waiter, visit)) = self.due_wait.take() {
+            self.count(visit);
+            return Some(waiter);
+        }
         let (top, others) = stack.split_last()?;
         let (_, visit) = self.due.take_if(|(due, _)| due == top)?;
         if self.plan.is_exclusive && self.stalled.is_some_and(|thread| others.contains(&thread)) {

@@ -349,6 +349,7 @@ impl Execution {
         self.n_quiet_steps += 1;
         if pause == Pause::Yields {
             self.yielding = Some(me);
+            self.shared.outcome.has_yielded |= self.top(me).is_user;
             self.clock.count_wait();
             self.shared.outcome.usage.n_idle_waits += 1;
         }
@@ -421,6 +422,10 @@ impl Execution {
         let mut picked = options[0];
         if options.len() > 1 {
             self.shared.outcome.n_choices += 1;
+            // A test that is written for one thread may rely on its tasks having run after some yields.
+            if self.has_seen(Seen::MADE_PARALLEL) {
+                self.run_stack.forgo_hold();
+            }
             if let Some(thread) = yielding.filter(|thread| options.contains(thread)) {
                 self.run_stack.note_yield(thread);
             }
@@ -434,6 +439,9 @@ impl Execution {
             options.extend(self.run_stack.threads());
             let goes_on = yielding.is_none() && self.is_runnable(last);
             let top = options[options.len() - 1];
+            if top != last && (yielding.is_some() || is_spinning) && self.is_runnable(last) {
+                self.consider_long_wait(last);
+            }
             picked = self.decide(Choice::Run, last, options, top, goes_on);
             if goes_on && picked != last {
                 self.count_preemption(last);

@@ -117,6 +117,12 @@ impl Search<'_> {
 
     /// Spends the budget on partial runs, and returns the reason why that is no pass.
     pub(super) fn search_partial_runs(&mut self, first: &Run) -> Result<TruncationReason, Halt> {
+        // All but its beginning is that wait.
+        if let Some(line) = self.coverage.paused_wait.take() {
+            self.coverage.open_wait = Some(line);
+            self.search_beginnings(first)?;
+            return Ok(TruncationReason::MayRepeat);
+        }
         let rest = first.outcome.rest;
         self.coverage.long_loop = self
             .busy_lines(first.outcome.busy_calls)

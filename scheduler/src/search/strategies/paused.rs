@@ -16,6 +16,8 @@ use crate::execution::{PATIENCE_SHIFT_MAX, PATIENT_WAIT_MAX_NS};
 use crate::search::base::token::Schedule;
 use crate::search::executor::budget::N_UNSWEPT_RUNS;
 use crate::search::executor::run::{Ending, Run};
+use crate::search::explain::cause::Cause;
+use crate::search::trace::frames::Code;
 use crate::shared::{Plan, Ranking, Rest, Seen, Strategy};
 
 /// The number of samples, and the number to which a sweep may raise it.
@@ -85,7 +87,7 @@ impl Search<'_> {
         let share = (self.budget.steps / WORK_DIVISOR).max(OPENING_WORK_MIN);
         let n_shares = given.map_or(1, |n| n.div_ceil(N_SAMPLES_MAX));
         let until = (self.oracle.runs.work).saturating_add(share.saturating_mul(n_shares));
-        self.sweep = Sweep::default();
+        self.sweep = Sweep::of_calls();
         // `None` until an execution has come to a call that a task could interrupt.
         let mut may_interrupt = None;
         self.work_max = share.max(self.budget.steps);
@@ -155,9 +157,7 @@ impl Search<'_> {
         }
         let plan = serial_plan(cut, self.budget.steps.div_ceil(WAITING_DIVISOR));
         let run = self.run_uncounted(&Schedule::of(plan))?;
-        let seconds = Duration::from_nanos(run.outcome.now_ns).as_secs();
-        let is_slow = run.outcome.usage.n_idle_waits <= TIMERS_PER_SECOND_MAX * (seconds + 1);
-        if run.ending != Ending::OnlyTimers || !is_slow {
+        if run.ending != Ending::OnlyTimers {
             return Ok(());
         }
         let patient = Plan {
@@ -172,9 +172,30 @@ impl Search<'_> {
         {
             return Ok(());
         }
+        let seconds = Duration::from_nanos(run.outcome.now_ns).as_secs();
+        if run.outcome.usage.n_idle_waits > TIMERS_PER_SECOND_MAX * (seconds + 1) {
+            self.coverage.paused_wait = self.line_of_wait(&run);
+            return Ok(());
+        }
         let failed = self.run_uncounted(&run.schedule)?;
         self.oracle.runs.has_failed = true;
         Err(Halt::Failed(Box::new(failed)))
+    }
+
+    /// Returns the line at which the test waits when an execution ends.
+    fn line_of_wait(&mut self, run: &Run) -> Option<String> {
+        let spent = self.spent();
+        let cause = Cause::without_race(&mut self.oracle, run, &[]);
+        (self.oracle.runs.work, self.oracle.runs.counted_steps) = (spent.work, spent.counted_steps);
+        let trace = cause.trace()?;
+        let wait = trace.participants[trace.test]
+            .fate
+            .as_ref()?
+            .waits
+            .first()?;
+        let mut frames = trace.steps[wait.step].stack.iter();
+        let frame = frames.find(|frame| frame.code != Code::Dependency)?;
+        Some(format!("{}:{}", frame.file, frame.line))
     }
 
     /// Runs the test with workers whose tasks never overlap. It has passed on one thread, where tokio keeps the

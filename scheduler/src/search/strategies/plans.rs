@@ -275,6 +275,13 @@ impl Search<'_> {
         ) {
             plan.granularity = Granularity::Reduced;
         }
+        if plan.stalls.sites.are_of_threads() {
+            plan.is_parallel = false;
+        }
+        // A thread may be late to start or to end.
+        if matches!(plan.stalls.sites, Sites::Waits | Sites::Steps) {
+            plan.granularity = Granularity::Around;
+        }
         if is_long && plan.granularity == Granularity::Inside {
             plan.granularity = Granularity::Operations;
         }
@@ -301,6 +308,9 @@ impl Search<'_> {
             && plan.stalls.is_exclusive
             && (is_first_visit || plan.seed.is_multiple_of(LONG_STALL_PERIOD))
             && first.outcome.n_steps > SLICE_STEPS;
+        // The other passes of the sweep end a stall at a yield.
+        let has_hold = plan.stalls.n_new_sites > 0
+            && (plan.policy == Policy::Eager || plan.stalls.sites == Sites::Waits);
         // A test without a clock cannot tell how long a stall is, so one may last to its end.
         let whole_ns = match self.coverage.seen.has(Seen::TIME) || first.ending != Ending::Passed {
             true => 0,
@@ -311,8 +321,7 @@ impl Search<'_> {
                 true => slice_shift_for(self.settings.max_delay_ns.max(whole_ns)),
                 false => 0,
             },
-            // The other passes of the sweep end a stall at a yield.
-            hold_us: match plan.stalls.n_new_sites > 0 && plan.policy == Policy::Eager {
+            hold_us: match has_hold {
                 true => (self.settings.max_delay_ns.min(SHORT_HOLD_NS) / 1_000) as u32,
                 false => 0,
             },

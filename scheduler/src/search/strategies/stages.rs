@@ -347,9 +347,7 @@ impl Search<'_> {
     fn sweep_sites(&mut self, first: &Run) -> Result<(), Halt> {
         // A given number of executions leaves room for each stage.
         let n_swept_max = self.budget.n_executions.map_or(u64::MAX, |n| n / 2);
-        if !first.outcome.seen.has(Seen::THREADS) {
-            self.sweep.skip(Sites::Threads);
-        }
+        self.sweep.fit(&first.outcome);
         while let Some((sites, policy)) = self.sweep.next()
             && self.totals.n_complete < n_swept_max
         {
@@ -365,6 +363,10 @@ impl Search<'_> {
     }
 
     fn seems_independent(&self, first: &Run) -> bool {
+        // A thread that yields may be waiting for the end of another, which is no object of theirs.
+        if first.outcome.has_yielded && first.outcome.seen.has(Seen::THREADS) {
+            return false;
+        }
         !self.coverage.has_varied
             || (shares_nothing(first)
                 && !self

@@ -2,21 +2,24 @@
 //!
 //! Each execution takes the first sites that have had no stall yet, and a pass is over when one finds
 //! none. There are passes for two policies, since a thread is overtaken only by those that have not run.
-//! A last pass lets each thread be the late one, though it may run the same code as the others.
+//! The last passes let each thread be the late one, though it may run the same code as the others; let all be late
+//! for one that waits by yields or spins; and let a thread be late just after the operation that such a one waits for.
 //!
 //! Suppose that a test runs 10,000 steps at 40 call sites, and has a gap between a `load` and a `store`. A random
 //! switch hits that gap rarely. A stall at each of the 40 sites is sure to, and lets the other threads work in it.
 
-use crate::shared::{Plan, Policy, Sites, StallPlan};
+use crate::shared::{Outcome, Plan, Policy, Seen, Sites, StallPlan};
 
-const PASSES: [(Sites, Policy); 5] = [
+const PASSES: [(Sites, Policy); 7] = [
     (Sites::Gaps, Policy::Eager),
     (Sites::Gaps, Policy::Oldest),
     (Sites::Stacks, Policy::Eager),
     (Sites::Stacks, Policy::Oldest),
     (Sites::Threads, Policy::Eager),
+    (Sites::Waits, Policy::Oldest),
+    (Sites::Steps, Policy::Eager),
 ];
-/// The most executions of the last pass, which would leave a test with hundreds of threads no samples.
+/// The most executions of the pass by threads, which would leave a test with hundreds of threads no samples.
 const THREAD_EXECUTIONS_MAX: u64 = 32;
 /// The work that is spent on a site. A more expensive execution has several stalls, one after the other.
 const SITE_WORK: u64 = 3_000;
@@ -37,6 +40,14 @@ impl Sweep {
         }
     }
 
+    /// Returns a sweep without the passes that hold whole threads.
+    pub(super) fn of_calls() -> Sweep {
+        Sweep {
+            is_over: PASSES.map(|(sites, _)| sites.are_of_threads()),
+            ..Sweep::default()
+        }
+    }
+
     pub(super) fn finished() -> Sweep {
         Sweep {
             is_over: [true; PASSES.len()],
@@ -44,10 +55,11 @@ impl Sweep {
         }
     }
 
-    /// Leaves out the passes for a kind of sites.
-    pub(super) fn skip(&mut self, skipped: Sites) {
+    /// Leaves out the passes that need a thread or a yield which the test does not have.
+    pub(super) fn fit(&mut self, first: &Outcome) {
         for (is_over, (sites, _)) in self.is_over.iter_mut().zip(PASSES) {
-            *is_over |= sites == skipped;
+            *is_over |= (sites.are_of_threads() && !first.seen.has(Seen::THREADS))
+                || (sites == Sites::Steps && !first.has_yielded);
         }
     }
 
@@ -75,9 +87,13 @@ impl Sweep {
 pub(super) fn stalls(sites: Sites, work: u64) -> StallPlan {
     StallPlan {
         period: 1,
-        needs_meeting: true,
+        needs_meeting: sites != Sites::Steps,
         is_exclusive: true,
-        n_new_sites: 1 + work / SITE_WORK,
+        // The first wait would use up the hold.
+        n_new_sites: match sites {
+            Sites::Waits => 1,
+            _ => 1 + work / SITE_WORK,
+        },
         sites,
     }
 }

@@ -81,6 +81,8 @@ pub(super) struct Coverage {
     pub(super) calls_when_cut: BusyCalls,
     /// The line at which a test that has not ended waits all the while.
     pub(super) open_wait: Option<String>,
+    /// The line at which it seems to hang on a paused clock, beside too many ticks to be sure.
+    pub(super) paused_wait: Option<String>,
     /// `true` if no change is seen in that loop.
     pub(super) may_repeat: bool,
     /// `true` if the test seems endless, and has failed without a whole first execution.
