@@ -223,6 +223,7 @@ impl Search<'_> {
             && (run.outcome.seen.has(Seen::TIME) || !run.outcome.is_cut);
         if !matches!(run.ending, Ending::Passed | Ending::Threads)
             && run.outcome.rest == Rest::None
+            && self.coverage.paused_wait.is_none()
             && (depends_on_pace || !is_concurrent)
         {
             // A sequential test needs only this execution.
@@ -269,6 +270,10 @@ impl Search<'_> {
         }
         (self.totals, self.oracle.runs.n_executions) = (totals, n_executions);
         (self.oracle.runs.work, self.oracle.runs.counted_steps) = (0, 0);
+        // Tokio's timers are much work for few steps, so a likely hang would take minutes.
+        if self.coverage.paused_wait.is_some() {
+            self.work_max = self.budget.steps;
+        }
         self.run_default(plan)
     }
 
