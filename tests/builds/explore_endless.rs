@@ -590,6 +590,34 @@ fn a_stall_outlasts_yields_even_before_the_first_step_of_a_thread() {
 }
 
 #[test]
+fn a_larger_delay_loses_no_short_wait_and_takes_no_backlog_for_a_hang() {
+    let tests = "
+    fn start() -> Arc<AtomicBool> {
+        let is_up = Arc::new(AtomicBool::new(false));
+        let own = is_up.clone();
+        thread::spawn(move || own.store(true, SeqCst));
+        is_up
+    }
+    #[test] fn waits_last() {
+        let is_up = start(); while !is_up.load(SeqCst) { thread::yield_now() }
+        let is_up = start(); while !is_up.load(SeqCst) { thread::yield_now() }
+        let is_up = start();
+        assert!((0..5_000).any(|_| { thread::yield_now(); is_up.load(SeqCst) }));
+    }
+    #[test] fn feeds() {
+        let (n_done, (sender, jobs)) = (AtomicU64::new(0), mpsc::channel());
+        thread::scope(|scope| {
+            scope.spawn(|| for () in jobs { n_done.fetch_add(1, SeqCst); thread::sleep(Duration::from_millis(20)) });
+            while n_done.load(SeqCst) == 0 { sender.send(()).unwrap(); thread::yield_now() }
+            drop(sender);
+        });
+    }";
+    explore("long-delay", tests, &["--max-delay=1s", "--steps=3000000"])
+        .assert_exit(1, "test waits_last ... FAILED")
+        .assert_exit(1, "test feeds ... not explored (it keeps running");
+}
+
+#[test]
 fn a_small_test_gets_every_schedule_with_few_preemptions() {
     let tests = "
     #[test] fn all_count() {

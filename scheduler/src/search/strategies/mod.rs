@@ -105,8 +105,8 @@ struct Search<'a> {
     /// The work of accepted hangs that the budget does not count.
     refunded_work: u64,
     suspects: Suspects,
-    /// The work of the executions that have prolonged a hold, which the budget does not count either.
-    hold_work: u64,
+    /// The work of each round of long holds, which the budget does not count either.
+    hold_work: [u64; long_holds::N_ROUNDS],
 }
 
 /// Searches a test, and writes the result.
@@ -148,7 +148,7 @@ pub(super) fn search(oracle: Oracle<'_>) {
         put_aside: Vec::new(),
         refunded_work: 0,
         suspects: Suspects::default(),
-        hold_work: 0,
+        hold_work: [0; long_holds::N_ROUNDS],
     };
     let result = if settings.search.is_dry_run {
         search.only_dry_run()
