@@ -132,15 +132,18 @@ mod tests {
     }
     #[tokio::test(start_paused = true)]
     async fn counts_off_weeks() { tick(20_000_000, SECOND / 10).await }
-    #[tokio::test]
-    async fn settles() {
-        async fn settle() { for _ in 0..1_000 { tokio::task::yield_now().await } }
+    async fn yield_until_a_task_has_run(n_yields: u32) {
         let count = Arc::new(AtomicU32::new(0));
         let own = count.clone();
-        tokio::spawn(async move { add(&own) });
-        settle().await;
-        assert_eq!(count.load(SeqCst), 1);
+        tokio::spawn(async move { own.store(1, SeqCst) });
+        for _ in 0..n_yields {
+            if count.load(SeqCst) == 1 { return }
+            tokio::task::yield_now().await
+        }
+        panic!("the task has not run")
     }
+    #[tokio::test]
+    async fn settles_soon() { yield_until_a_task_has_run(100).await }
     #[tokio::test(start_paused = true)]
     async fn rare_lease() {
         tokio::spawn(async { loop { time::sleep(60 * SECOND).await } });
@@ -266,7 +269,7 @@ fn a_wait_on_a_paused_clock_is_a_hang_unless_a_deadline_ends_it() {
 
 #[test]
 fn a_test_for_one_thread_may_rely_on_many_yields() {
-    let test = result("settles");
+    let test = result("settles_soon");
     assert_eq!(test["outcome"], "ok", "{test}");
 }
 
