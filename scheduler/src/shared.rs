@@ -407,7 +407,7 @@ pub(crate) enum Sites {
     Threads,
     /// By the stack of a thread that yields or spins. All the others stall there.
     Waits,
-    /// By the stacks of a step and of the one before it, which tells the moment after an operation from that before it.
+    /// Like `Gaps`, but just after each operation too, and whether threads meet there or not.
     Steps,
 }
 

@@ -590,6 +590,25 @@ fn a_stall_outlasts_yields_even_before_the_first_step_of_a_thread() {
 }
 
 #[test]
+fn a_bounded_wait_is_outlasted_after_many_call_stacks() {
+    let tests = "
+    fn count(depth: u32, n: &AtomicU64) {
+        if depth == 0 { n.fetch_add(1, SeqCst); } else { count(depth - 1, n); count(depth - 1, n) }
+    }
+    fn any_starts(pause: fn()) {
+        let (n, n_up) = (AtomicU64::new(0), AtomicU64::new(0));
+        thread::scope(|scope| { scope.spawn(|| count(7, &n)); count(7, &n) });
+        thread::scope(|scope| {
+            for _ in 0..4 { scope.spawn(|| n_up.fetch_add(1, SeqCst)); }
+            assert!((0..1_000).any(|_| { pause(); n_up.load(SeqCst) > 0 }));
+        });
+    }
+    #[test] fn yields() { any_starts(thread::yield_now) }
+    #[test] fn spins() { any_starts(|| ()) }";
+    explore("late-wait", tests, &[]).assert_exit(1, "2 failed");
+}
+
+#[test]
 fn a_larger_delay_loses_no_short_wait_and_takes_no_backlog_for_a_hang() {
     let tests = "
     fn start() -> Arc<AtomicBool> {

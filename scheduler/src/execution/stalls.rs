@@ -110,7 +110,7 @@ impl Execution {
             Sites::Gaps => self.gap(me),
             Sites::Threads => mix(me as u64, 1),
             Sites::Waits => mix(self.top(me).site, 2),
-            Sites::Steps => mix(self.top(me).site, self.threads[me].last_site),
+            Sites::Steps => mix(self.gap(me), 3),
         }
     }
 

@@ -349,7 +349,7 @@ impl Execution {
         self.n_quiet_steps += 1;
         if pause == Pause::Yields {
             self.yielding = Some(me);
-            self.shared.outcome.has_yielded |= self.top(me).is_user;
+            self.shared.outcome.waits_actively |= self.top(me).is_user;
             self.clock.count_wait();
             self.shared.outcome.usage.n_idle_waits += 1;
         }
@@ -472,6 +472,7 @@ impl Execution {
         self.shared.outcome.n_choices += 1;
         let is_spinning =
             self.streak >= QUIET_STREAK_MAX && self.n_quiet_steps >= u64::from(QUIET_STREAK_MAX);
+        self.shared.outcome.waits_actively |= is_spinning && self.top(self.last).is_user;
         if yielding.is_none() && (is_spinning || self.streak >= STREAK_MAX) {
             self.saw(Seen::PRUNED);
             yielding = Some(self.last);

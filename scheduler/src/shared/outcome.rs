@@ -22,8 +22,8 @@ pub(crate) struct Outcome {
     pub(crate) open_wait: usize,
     /// The number of call sites that have had their first stall.
     pub(crate) n_new_stalls: u64,
-    /// `true` if the code under test has yielded a thread's processor.
-    pub(crate) has_yielded: bool,
+    /// `true` if the code under test has yielded a thread's processor, or has spun while another could run.
+    pub(crate) waits_actively: bool,
     /// The number of decisions after which the plan's hold ran out, or 0.
     pub(crate) end_of_hold: u64,
     /// A hash of the addresses of the locks that were taken.

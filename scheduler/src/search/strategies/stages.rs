@@ -368,8 +368,8 @@ impl Search<'_> {
     }
 
     fn seems_independent(&self, first: &Run) -> bool {
-        // A thread that yields may be waiting for the end of another, which is no object of theirs.
-        if first.outcome.has_yielded && first.outcome.seen.has(Seen::THREADS) {
+        // A thread that yields or spins may be waiting for the end of another, which is no object of theirs.
+        if first.outcome.waits_actively && first.outcome.seen.has(Seen::THREADS) {
             return false;
         }
         !self.coverage.has_varied
@@ -459,13 +459,16 @@ impl Search<'_> {
         if self.has_unswept_sites() {
             let shared = self.oracle.runs.server.shared();
             let n_sites = shared.met_gaps.count_without(&shared.stalled_gaps);
-            let n_known = self.coverage.n_unswept_sites.unwrap_or(0);
+            // A pass of threads does not know its sites in advance.
+            let is_of_threads =
+                (self.sweep.next()).is_some_and(|(sites, _)| sites.are_of_threads());
+            let n_known = self.coverage.n_unswept_sites.unwrap_or(0) + u64::from(is_of_threads);
             self.coverage.n_unswept_sites = Some(n_sites.max(n_known));
         }
     }
 
     pub(super) fn has_unswept_sites(&self) -> bool {
-        self.budget.n_executions.is_none() && matches!(self.sweep.next(), Some((Sites::Gaps, _)))
+        self.budget.n_executions.is_none() && self.sweep.has_own_sites_left()
     }
 
     /// Notes whether a larger budget would help, and halts a search that has too few whole executions.

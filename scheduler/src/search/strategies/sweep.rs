@@ -2,7 +2,7 @@
 //!
 //! Each execution takes the first sites that have had no stall yet, and a pass is over when one finds
 //! none. There are passes for two policies, since a thread is overtaken only by those that have not run.
-//! The last passes let each thread be the late one, though it may run the same code as the others; let all be late
+//! Three more passes let each thread be the late one, though it may run the same code as the others; let all be late
 //! for one that waits by yields or spins; and let a thread be late just after the operation that such a one waits for.
 //!
 //! Suppose that a test runs 10,000 steps at 40 call sites, and has a gap between a `load` and a `store`. A random
@@ -19,8 +19,7 @@ const PASSES: [(Sites, Policy); 7] = [
     (Sites::Waits, Policy::Oldest),
     (Sites::Steps, Policy::Eager),
 ];
-/// The most executions of the pass by threads, which would leave a test with hundreds of threads no samples.
-const THREAD_EXECUTIONS_MAX: u64 = 32;
+const STACKS_RANK: u8 = 2;
 /// The work that is spent on a site. A more expensive execution has several stalls, one after the other.
 const SITE_WORK: u64 = 3_000;
 
@@ -29,6 +28,9 @@ const SITE_WORK: u64 = 3_000;
 pub(super) struct Sweep {
     is_over: [bool; PASSES.len()],
     n_executions: [u64; PASSES.len()],
+    /// `true` if the test yields or spins. Only the passes of threads get through such a wait, so they come before those
+    /// by stacks, which a long test never finishes.
+    waits_actively: bool,
 }
 
 impl Sweep {
@@ -55,18 +57,34 @@ impl Sweep {
         }
     }
 
-    /// Leaves out the passes that need a thread or a yield which the test does not have.
+    /// Leaves out the passes that need a thread or a wait which the test does not have.
     pub(super) fn fit(&mut self, first: &Outcome) {
+        self.waits_actively = first.waits_actively;
         for (is_over, (sites, _)) in self.is_over.iter_mut().zip(PASSES) {
             *is_over |= (sites.are_of_threads() && !first.seen.has(Seen::THREADS))
-                || (sites == Sites::Steps && !first.has_yielded);
+                || (sites == Sites::Steps && !first.waits_actively);
         }
     }
 
     /// Returns the kind of sites and the policy of the next execution. The policies take turns.
     pub(super) fn next(&self) -> Option<(Sites, Policy)> {
         let open = (0..PASSES.len()).filter(|pass| !self.is_over[*pass]);
-        Some(PASSES[open.min_by_key(|pass| (pass / 2, self.n_executions[*pass]))?])
+        Some(PASSES[open.min_by_key(|pass| (self.rank(*pass), self.n_executions[*pass]))?])
+    }
+
+    /// Returns `true` while a pass is open that comes before those by stacks.
+    pub(super) fn has_own_sites_left(&self) -> bool {
+        (0..PASSES.len()).any(|pass| !self.is_over[pass] && self.rank(pass) < STACKS_RANK)
+    }
+
+    /// Returns the place of a pass in the order. Those with the same take turns.
+    fn rank(&self, pass: usize) -> u8 {
+        match PASSES[pass].0 {
+            Sites::Gaps => 0,
+            Sites::Stacks => STACKS_RANK,
+            _ if self.waits_actively => STACKS_RANK - 1,
+            _ => STACKS_RANK + 1,
+        }
     }
 
     /// Notes an execution, which may be one of the sweep.
@@ -76,9 +94,7 @@ impl Sweep {
             .position(|pass| *pass == (plan.stalls.sites, plan.policy));
         if let Some(pass) = pass.filter(|_| plan.stalls.n_new_sites > 0) {
             self.n_executions[pass] += 1;
-            self.is_over[pass] = n_new_stalls == 0
-                || (plan.stalls.sites == Sites::Threads
-                    && self.n_executions[pass] == THREAD_EXECUTIONS_MAX);
+            self.is_over[pass] = n_new_stalls == 0;
         }
     }
 }
