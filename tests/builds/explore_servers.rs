@@ -12,14 +12,14 @@ use std::thread;
 
 use super::harness::{Run, Scratch};
 
-const ASK: &str = r#"fn ask(address: &str) -> String {
+pub(super) const ASK: &str = r#"fn ask(address: &str) -> String {
     let mut server = std::net::TcpStream::connect(address).unwrap();
     std::io::Write::write_all(&mut server, b"?").unwrap();
     std::io::read_to_string(server).unwrap()
 }"#;
 
 /// Runs a command beside a server, which calls `serve` with the number of each client. Returns the number of clients too.
-fn beside_server(
+pub(super) fn beside_server(
     serve: impl Fn(usize, TcpStream) + Sync,
     command: impl FnOnce(SocketAddr) -> Run,
 ) -> (Run, usize) {

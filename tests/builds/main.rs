@@ -17,6 +17,8 @@ mod connections;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod engine_scenarios;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_accepted;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_adopt;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_audit_files;

@@ -53,6 +53,9 @@ pub(super) fn recurrence(
         Some(failure) if is_found && !failure.token.is_empty() => failure.token.clone(),
         _ => return Recurrence::Unknown,
     };
+    if is_accepted(job, run) {
+        return Recurrence::Recurs;
+    }
     match replay_once(at, job, run, token, options) {
         Verdict::Failed => Recurrence::Recurs,
         Verdict::NotDeterministic(_) => Recurrence::Gone,
@@ -66,9 +69,15 @@ pub(super) fn check_control(at: usize, job: &Job<'_>, run: &mut ModelRun, option
     let Some(token) = control.and_then(|control| control.token) else {
         return;
     };
-    if replay_once(at, job, run, token, options) == Verdict::Failed {
+    if !is_accepted(job, run) && replay_once(at, job, run, token, options) == Verdict::Failed {
         run.verdict = Verdict::NotDeterministic(CONTROL_FAILS.to_owned());
     }
+}
+
+/// Returns `true` if a search has only met failures that were accepted before. They have been confirmed then, and a doubt
+/// about one would fail a run that has found nothing new.
+fn is_accepted(job: &Job<'_>, run: &ModelRun) -> bool {
+    !job.search.accepts_all && run.accepted_failure().is_some()
 }
 
 /// Runs one schedule in a new process, and adds its processor time to `run`.

@@ -11,6 +11,7 @@ use crate::search::base::token::Schedule;
 use crate::search::executor::panics::FineOutline;
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::runs::Runs;
+use crate::search::trace::signature::Signature;
 use crate::shared::{Recording, Seen};
 
 /// A source of judged executions, with all that earlier ones have shown about the test.
@@ -29,6 +30,10 @@ pub(crate) struct Oracle<'a> {
     pub(crate) hang_after_ns: Option<u64>,
     /// The way in which the test fails merely because its tasks run on other threads.
     pub(crate) moved_failure: Option<FineOutline>,
+    /// The ways in which it has failed although that move does it no harm.
+    pub(crate) real_failures: Vec<FineOutline>,
+    /// Those in which a race has failed it, and in which that move may do so too.
+    pub(crate) racing_failures: Vec<FineOutline>,
     pub(crate) scenarios: Knowledge,
     /// The failures after the first, as the runner gets them.
     pub(crate) further_failures: Vec<Value>,
@@ -36,10 +41,19 @@ pub(crate) struct Oracle<'a> {
     pub(crate) may_have_further_failures: bool,
     /// Whether the rest of the search has passed, if it has gone on after each failure.
     pub(crate) has_passed_otherwise: Option<bool>,
+    /// The failure to report, if the search has gone on after it.
+    pub(crate) put_aside: Option<Sighting>,
     /// The fingerprints of the races behind accepted failures that are not accepted themselves.
     pub(crate) new_races: Vec<u32>,
     /// The number of accepted failures whose race is not known.
     pub(crate) n_untraced_failures: u32,
+}
+
+/// What a failing execution has shown. A test that depends on something outside may not show it again.
+pub(crate) struct Sighting {
+    pub(crate) signature: Signature,
+    pub(crate) fingerprints: Vec<u32>,
+    pub(crate) output: String,
 }
 
 impl<'a> Oracle<'a> {
@@ -52,10 +66,13 @@ impl<'a> Oracle<'a> {
             simulated_ns: 0,
             hang_after_ns: None,
             moved_failure: None,
+            real_failures: Vec::new(),
+            racing_failures: Vec::new(),
             scenarios: Knowledge::default(),
             further_failures: Vec::new(),
             may_have_further_failures: false,
             has_passed_otherwise: None,
+            put_aside: None,
             new_races: Vec::new(),
             n_untraced_failures: 0,
         }

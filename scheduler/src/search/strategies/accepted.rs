@@ -6,9 +6,11 @@ use super::stages::UNCOUNTED_FACTOR;
 use super::{Halt, Search};
 use crate::accepted_failure::AcceptedFailure;
 use crate::explore_request::FURTHER_FAILURES_MAX;
+use crate::json::Value;
 use crate::search::executor::budget::{Spent, Stage};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
+use crate::search::oracles::Sighting;
 use crate::search::triage::{failure, further, nearby};
 use crate::shared::Seen;
 
@@ -18,6 +20,9 @@ const N_SAMPLES: u64 = 200;
 /// A failure after which the search has gone on.
 pub(super) struct PutAside {
     run: Run,
+    sighting: Sighting,
+    /// Its report as a further failure.
+    report: Value,
     entries: Vec<AcceptedFailure>,
     is_regression: bool,
 }
@@ -33,7 +38,7 @@ impl Search<'_> {
         let output = self.oracle.runs.server.output();
         let symptom = Symptom::of_run(run, &output, &self.settings.test);
         let class = symptom.class();
-        let Some((_, fingerprints)) = nearby::fingerprinted(&mut self.oracle, run) else {
+        let Some((signature, fingerprints)) = nearby::fingerprinted(&mut self.oracle, run) else {
             return false;
         };
         let fingerprints = Vec::from_iter(fingerprints);
@@ -60,6 +65,12 @@ impl Search<'_> {
         }
         self.put_aside.push(PutAside {
             run: run.clone(),
+            report: further::describe(&mut self.oracle, run, Some(&fingerprints)),
+            sighting: Sighting {
+                signature,
+                fingerprints,
+                output,
+            },
             entries,
             is_regression,
         });
@@ -131,14 +142,13 @@ impl Search<'_> {
         } else {
             let first = failures.remove(0);
             self.is_regression = first.is_regression;
+            self.oracle.put_aside = Some(first.sighting);
             self.oracle.has_passed_otherwise = Some(has_passed);
             self.oracle.may_have_further_failures = matches!(result, Err(Halt::OutOfTime));
             first.run
         };
         failure::begin_report(&mut self.oracle, &failed, self.totals.n_truncated);
-        for other in failures {
-            further::add(&mut self.oracle, &other.run);
-        }
+        (self.oracle.further_failures).extend(failures.into_iter().map(|it| it.report));
         // The report reads the output of the last execution.
         self.oracle.run(&failed.schedule);
         Err(Halt::Failed(Box::new(failed)))

@@ -49,9 +49,16 @@ pub(crate) fn report(
     origin: Origin,
     n_truncated: u64,
 ) -> Conclusion {
-    let first_output = oracle.runs.server.output();
+    let is_accepted = oracle.put_aside.is_some() && !oracle.runs.settings.search.accepts_all;
     // A new failure must not be simplified into an accepted one.
-    let (signature, fingerprints) = nearby::fingerprinted(oracle, &run).unzip();
+    let (first_output, signature, fingerprints) = match oracle.put_aside.take() {
+        Some(seen) => (seen.output, Some(seen.signature), seen.fingerprints),
+        None => {
+            let output = oracle.runs.server.output();
+            let (signature, all) = nearby::fingerprinted(oracle, &run).unzip();
+            (output, signature, Vec::from_iter(all.into_iter().flatten()))
+        }
+    };
     begin_report(oracle, &run, n_truncated);
     let cut = match origin {
         Origin::Search => simplify(oracle, &mut run, signature).err(),
@@ -60,7 +67,7 @@ pub(crate) fn report(
     let settings = oracle.runs.settings;
     let (output, mut table) = match examine(oracle, &run) {
         Ok(examined) => examined,
-        Err(Note::NotRepeated) if settings.token.is_none() => {
+        Err(Note::NotRepeated) if settings.token.is_none() && !is_accepted => {
             let message = symptom::message(&run, &first_output, &settings.test);
             let cause =
                 format!("an execution failed, but not when its schedule was repeated: {message}");
@@ -71,9 +78,7 @@ pub(crate) fn report(
         Err(reason) => (first_output, Table::without_steps(reason)),
     };
     table.notes.extend(cut.map(Note::NotSimplified));
-    table
-        .fingerprints
-        .extend(fingerprints.into_iter().flatten());
+    table.fingerprints.extend(fingerprints);
     if origin == Origin::Search && oracle.runs.n_executions == 1 {
         table.notes.push(Note::FirstExecution);
     }

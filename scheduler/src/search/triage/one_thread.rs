@@ -23,6 +23,16 @@ use crate::shared::{Granularity, Plan, Policy, Ranking, Seen, Strategy};
 const EXECUTIONS: u64 = 600;
 const WORK: u64 = 6_000_000;
 
+/// What becomes of a test that has failed, once its tasks merely run on other threads.
+enum Moved {
+    /// It fails without a race, in this execution.
+    Fails(Box<Run>),
+    /// It fails, but the failure in question may be due to a race.
+    FailsBesideRace,
+    /// It passes, or fails for another reason.
+    IsUnharmed,
+}
+
 /// Returns the failure to report, which is then the last execution. There is none if `failed` only shows
 /// that the tasks must stay on one thread.
 pub(crate) fn real_failure(
@@ -32,10 +42,24 @@ pub(crate) fn real_failure(
     if !may_have_moved(&failed) && !failed.outcome.thread_locals.is_changed {
         return Ok(Some(failed));
     }
-    // A search that goes on after an accepted failure comes here again and again, so it pays for all but the first.
-    let work = oracle.moved_failure.is_none().then_some(oracle.runs.work);
+    // A search that goes on after an accepted failure comes here again and again, so it pays for what it repeats.
+    let outline = FineOutline::of_last_execution(&mut oracle.runs, &failed);
+    let is_open = oracle.moved_failure.is_none();
+    if is_open && oracle.real_failures.contains(&outline) {
+        return Ok(Some(failed));
+    }
+    let is_first = is_open && !oracle.racing_failures.contains(&outline);
+    let work = is_first.then_some(oracle.runs.work);
     let real = match learn_moved_failure(oracle, &failed) {
-        Some(moved) => other_failure(oracle, &failed, &moved)?,
+        Some(Moved::Fails(moved)) => other_failure(oracle, &failed, &moved)?,
+        Some(Moved::FailsBesideRace) => {
+            oracle.racing_failures.extend(is_first.then_some(outline));
+            Some(failed)
+        }
+        Some(Moved::IsUnharmed) => {
+            oracle.real_failures.extend(is_open.then_some(outline));
+            Some(failed)
+        }
         None => Some(failed),
     };
     if let Some(real) = &real {
@@ -49,16 +73,15 @@ pub(crate) fn real_failure(
 /// is another failure.
 pub(crate) fn learn_for_replay(oracle: &mut Oracle<'_>, failed: &Run) {
     if may_have_moved(failed)
-        && learn_moved_failure(oracle, failed).is_some()
+        && matches!(learn_moved_failure(oracle, failed), Some(Moved::Fails(_)))
         && (oracle.run(&failed.schedule)).is_none_or(|again| oracle.has_only_moved(&again))
     {
         oracle.moved_failure = None;
     }
 }
 
-/// Runs the tasks on other threads, in their default order and never overlapping. Returns that execution
-/// if it fails without a race, although the test passes on its own thread.
-fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
+/// Runs the tasks on other threads, in their default order and never overlapping. Returns `None` if the time is up.
+fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Moved> {
     let mut plan = Plan {
         strategy: Strategy::Given,
         policy: Policy::RoundRobin,
@@ -71,7 +94,7 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
     let kept = oracle.run(&Schedule::of(plan))?;
     let is_livelock = failed.ending == Ending::Steps;
     if kept.ending != Ending::Passed && (is_livelock || !kept.outcome.is_cut) {
-        return None;
+        return Some(Moved::IsUnharmed);
     }
 
     plan.strategy = Strategy::Ranked(Ranking::Serial);
@@ -86,22 +109,22 @@ fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
     if moved.ending == Ending::Passed && matches!(failed.ending, Ending::Failed(_)) {
         plan.rotates_workers = true;
         let rotated = oracle.run(&Schedule::of(plan))?;
+        if !has_failed(&rotated) || !cause::is_in_order_of(oracle, &rotated, &moved) {
+            return Some(Moved::IsUnharmed);
+        }
         // The search may have met a race instead, which can end in the same assertion.
-        if !has_failed(&rotated)
-            || !cause::is_in_order_of(oracle, &rotated, &moved)
-            || Cause::find(oracle, failed).may_be_race()
-        {
-            return None;
+        if Cause::find(oracle, failed).may_be_race() {
+            return Some(Moved::FailsBesideRace);
         }
         moved = oracle.run(&rotated.schedule)?;
     }
     let outline = FineOutline::of_last_execution(&mut oracle.runs, &moved);
     let fails = has_failed(&moved) || (is_livelock && moved.ending == Ending::Steps);
     if !fails || moved.has_cycle() || Cause::find(oracle, &moved).may_be_race() {
-        return None;
+        return Some(Moved::IsUnharmed);
     }
     oracle.moved_failure = Some(outline);
-    Some(moved)
+    Some(Moved::Fails(Box::new(moved)))
 }
 
 /// Looks for a cycle of locks or a race in the executions with workers, starting with `failed`.
