@@ -1,6 +1,6 @@
 //! `test --explore` and `run --explore`: run a workspace's ordinary tests, or a program, under many schedules.
 
-mod accepted;
+pub(crate) mod accepted;
 mod gone;
 mod printer;
 pub(crate) mod regressions;

@@ -27,6 +27,7 @@ use super::tree_files::{Extent, normalised, relative};
 use crate::args::PackageArgs;
 use crate::ending::{print_next, typed_with_value};
 use crate::exit_code::{Outcome, UsageError};
+use crate::explore::accepted::failing_tests;
 use crate::explore::regressions::saved_schedules;
 use crate::output::{print_stderr, progress};
 
@@ -281,6 +282,7 @@ impl FixDraft {
         );
         let mut given = request.build.clone();
         select_packages(&mut given, request.selection, &tree.fixed_root())?;
+        given.builds_workspace = request.selection.whole_workspace && !request.selection.narrows();
         let mut reading = Reading::of_all_paths(&tree, &change, &given, request.limit)?;
         // Features that nobody has asked for would run scripts and macros in the user's own build.
         let spares_scripts = request.runs && tree.snapshot.is_none() && reading.build != given;
@@ -426,6 +428,7 @@ impl FixDraft {
             explores,
             asks_for_faults: request.asks_for_faults,
             saved: self.saved.clone(),
+            accepted: failing_tests(&self.root),
             tolerating: crate::config::load(&tree.fixed_root())?.tolerates_faults,
         };
         let files = FixFiles {

@@ -53,6 +53,7 @@ pub(super) fn cargo_flags(
             true => Vec::new(),
             false => members(selection, root)?,
         },
+        audits_workspace: build.builds_workspace,
         audited_packages: build.packages.clone(),
         audited_features: build.features.clone(),
         all_features: build.all_features,

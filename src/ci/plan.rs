@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Parser;
-use interlock_model_runner::can_instrument;
 use interlock_model_runner::internal::SCHEDULED_PLATFORMS;
+use interlock_model_runner::{ModelWorkspace, can_instrument};
 use interlock_reports::internal::CiStatus;
 use interlock_source::LoadOptions;
 use interlock_source::internal::discover;
@@ -36,6 +36,9 @@ const NOT_FOR_REVIEW: [&str; 7] = [
     "--allow-staged",
     "--allow-no-vcs",
 ];
+
+/// The starts of the arguments that leave members out.
+const NARROWING: [&str; 4] = ["-p", "--package", "--exclude", "--manifest-path"];
 
 /// All that the configuration and the command line ask of a job.
 pub(super) struct Plan {
@@ -196,11 +199,14 @@ impl Plan {
             (Part::Explore, _) => run(&["test", "--explore"], &since_flag, human),
             (Part::Fix, Some(revision)) => match self.why_no_fix(revision) {
                 Some(why) => Step::Skip(CiStatus::Idle, why.to_owned()),
-                None => run(
-                    &["audit"],
-                    &[format!("--from-fix={revision}..HEAD")],
-                    unread("json"),
-                ),
+                None => {
+                    let mut words = vec![format!("--from-fix={revision}..HEAD")];
+                    words.extend(
+                        self.shares_workspace_build()
+                            .then(|| "--workspace".to_owned()),
+                    );
+                    run(&["audit"], &words, unread("json"))
+                }
             },
             (Part::Test, _) => run(&["test"], &[], human),
         }
@@ -208,6 +214,30 @@ impl Plan {
 
     fn arguments(&self, part: Part) -> &[String] {
         self.settings.args.get(&part).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns `true` if the audit of the change can use the build in which the job explores all of several members.
+    fn shares_workspace_build(&self) -> bool {
+        let has_any = |part: Part, flags: &[&str]| {
+            let mut words = self.arguments(part).iter().take_while(|word| *word != "--");
+            words.any(|word| flags.iter().any(|flag| word.starts_with(flag)))
+        };
+        let is_left_to_us =
+            !has_any(Part::Fix, &NARROWING) && !has_any(Part::Fix, &["--workspace"]);
+        if !self.parts.contains(&Part::Explore)
+            || has_any(Part::Explore, &NARROWING)
+            || !is_left_to_us
+        {
+            return false;
+        }
+        // In a member's directory, cargo selects that member.
+        let Ok(workspace) = ModelWorkspace::load(None) else {
+            return false;
+        };
+        let n_members = workspace.n_members();
+        let selects_all = has_any(Part::Explore, &["--workspace"])
+            || workspace.default_members().len() == n_members;
+        n_members > 1 && selects_all && can_instrument(&self.root)
     }
 
     /// Returns the reason why the commits since a revision cannot be a fix. The audit itself refuses a wrong revision.

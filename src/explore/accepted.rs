@@ -192,6 +192,14 @@ impl Accepted {
     }
 }
 
+/// Returns the full names of the tests whose failures a workspace accepts. A file that cannot be read accepts none.
+pub(crate) fn failing_tests(root: &Path) -> Vec<String> {
+    let accepted = Accepted::read(root, Dating::Now, FaultKinds::default());
+    let tests = accepted.into_iter().flat_map(|it| it.tests);
+    let failing = tests.filter(|(_, entries)| entries.iter().any(|it| it.is_failure()));
+    failing.map(|(name, _)| name).collect()
+}
+
 /// Updates a test's entries. Those that need other faults than the `enabled` ones stay as they are.
 fn record(tests: &mut TestTable<Symptom>, result: &TestResult, enabled: FaultKinds) {
     let known = tests.entry(result.run.name.clone()).or_default();

@@ -148,3 +148,86 @@ fn a_macro_among_the_members_turns_its_features_on_and_runs_no_test() {
         .assert_exit(0, "test is_quick ... ok");
     assert!(!scratch.0.join("derive/made").exists());
 }
+
+/// A store whose counter exists only with a feature, which another member turns on.
+fn shop(name: &str, add: &str) -> Scratch {
+    let scratch = Scratch::new(name);
+    let manifest =
+        |name: &str, rest: &str| format!("[package]\nname = '{name}'\nedition = '2024'\n{rest}");
+    let till = "[dependencies]\nstore = { path = '../store', features = ['sales'] }";
+    scratch
+        .write(
+            "Cargo.toml",
+            "[workspace]\nresolver = '3'\nmembers = ['store', 'till']",
+        )
+        .write("till/Cargo.toml", manifest("till", till))
+        .write("till/src/lib.rs", "#[test]\nfn sells() {}")
+        .write(
+            "store/Cargo.toml",
+            manifest("store", "[features]\nsales = []"),
+        )
+        .write("store/src/lib.rs", store(add));
+    scratch
+}
+
+fn store(add: &str) -> String {
+    format!(
+        r#"#![cfg(feature = "sales")]
+use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};
+pub fn sell(n: &AtomicU8) {{
+    {add};
+}}
+#[test]
+fn sells() {{
+    let n = AtomicU8::new(0);
+    std::thread::scope(|scope| {{ scope.spawn(|| sell(&n)); sell(&n) }});
+    assert_eq!(n.into_inner(), 2);
+}}
+"#
+    )
+}
+
+const RACY_ADD: &str = "n.store(n.load(SeqCst) + 1, SeqCst)";
+
+#[test]
+fn a_job_audits_a_fix_in_the_build_of_the_workspace() {
+    let scratch = shop("explore-audit-together", RACY_ADD);
+    scratch.commit();
+    scratch.write("store/src/lib.rs", store("n.fetch_add(1, SeqCst)"));
+    scratch.commit();
+
+    let job = scratch.run(&["ci", "--since=HEAD^", "--parts=fix,explore"]);
+    job.assert_exit(0, "VERIFIED");
+    let (_, exploring) = job.err.split_once("==> cargo interlock test").unwrap();
+    assert!(!exploring.contains("Compiling store"), "{}", job.err);
+
+    let draft = ["audit", "--from-fix=HEAD", "--workspace", "--out=out"];
+    scratch.run(&draft).assert_exit(0, "VERIFIED");
+    scratch.run(&["audit", "out"]).assert_exit(0, "VERIFIED");
+
+    // Without the key, as in an older audit, the member is built alone.
+    let manifest = scratch.read("out/audit.toml");
+    scratch.write("out/audit.toml", manifest.replace("workspace = true\n", ""));
+    let alone = scratch.run(&["audit", "out", "--workspace"]);
+    alone.assert_exit(4, "no test is called `sells`");
+}
+
+#[test]
+fn an_accepted_failure_refutes_no_change() {
+    let scratch = shop("explore-audit-accepted", RACY_ADD);
+    (scratch.run(&["test", "--explore", "--accept"])).assert_exit(0, "1 accepted");
+    scratch.commit();
+    let tidied =
+        "let sold = n.load(SeqCst);\n    n.fetch_or(0, SeqCst);\n    n.store(sold + 1, SeqCst)";
+    scratch.write("store/src/lib.rs", store(tidied));
+    scratch.commit();
+
+    let audit = || scratch.run(&["audit", "--from-fix=HEAD", "--workspace"]);
+    audit().assert_exit(
+        0,
+        "not verified (no check or test for the bug; 1 test failed",
+    );
+    std::fs::remove_file(scratch.0.join("interlock-accepted.toml")).unwrap();
+    scratch.git(&["commit", "--quiet", "--all", "--amend", "--no-edit"]);
+    audit().assert_exit(3, "the fix is incomplete");
+}

@@ -15,6 +15,7 @@ const LOWERED: &str =
 const AWAITS_EXECUTION: &str = "no model or test passes without it";
 const MISTAKES: [&str; 2] = ["unknown key", "must be"];
 const ALL_FEATURES_CFG: &str = "__interlock_all_features";
+const WORKSPACE_CFG: &str = "__interlock_workspace";
 
 pub(super) fn write_verdict(verdict: internal::Verdict) -> Verdict {
     match verdict {
@@ -101,6 +102,9 @@ pub(super) fn write_build(build: internal::Build) -> Build {
     if build.all_features {
         cfgs.push(ALL_FEATURES_CFG.to_owned());
     }
+    if build.builds_workspace {
+        cfgs.push(WORKSPACE_CFG.to_owned());
+    }
     cfgs.extend(build.profile.as_deref().map(profile_cfg));
     Build {
         features: build.features,
@@ -120,6 +124,8 @@ pub(super) fn read_build(build: &Build) -> internal::Build {
     for cfg in &build.cfgs {
         if cfg == ALL_FEATURES_CFG {
             rich.all_features = true;
+        } else if cfg == WORKSPACE_CFG {
+            rich.builds_workspace = true;
         } else if let Some(profile) = profile_of_cfg(cfg) {
             rich.profile = Some(profile.to_owned());
         } else {

@@ -72,6 +72,8 @@ pub struct TestRequest {
     pub asks_for_faults: bool,
     /// The saved schedules.
     pub saved: SavedSchedules,
+    /// The full names of the tests whose failures are accepted.
+    pub accepted: Vec<String>,
     /// The names in `tolerate-faults`.
     pub tolerating: Vec<String>,
 }
@@ -329,6 +331,11 @@ impl FixTests {
 }
 
 impl TestRequest {
+    /// Returns `true` for an older test that is known to fail. That it still does says nothing against a change.
+    pub(super) fn accepts_failure_of(&self, test: &FoundTest) -> bool {
+        test.origin.is_older() && self.accepted.iter().any(|name| test.check.is_called(name))
+    }
+
     pub(super) fn schedules_of(&self, test: &FoundTest) -> impl Iterator<Item = &String> {
         let saved = self
             .saved

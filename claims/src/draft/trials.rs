@@ -340,6 +340,7 @@ impl<'a> Session<'a> {
         };
         let is_own = || match test.origin {
             Origin::Named => true,
+            _ if self.tests.request.accepts_failure_of(test) => false,
             _ if racing_sites(run).any(is_aimed_at) => true,
             Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
             // A change that has a bug of its own is not aimed at every older failure that passes through its code.
@@ -468,7 +469,7 @@ impl<'a> Session<'a> {
         if at_fix.status != Status::Pass {
             self.note_failure_at_fix(stage, candidate.idx, &at_fix);
             // It has passed a shorter search, so even an older test is about this fix.
-            if at_fix.status == Status::Fail {
+            if at_fix.status == Status::Fail && !self.tests.request.accepts_failure_of(test) {
                 let harder = Candidate {
                     method,
                     at_fix,

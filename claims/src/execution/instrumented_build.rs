@@ -48,13 +48,16 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
     let overlay = instrument_in(place, (&request, &flags), tools, site.options.build, &waits)
         .map_err(|error| NoRun::Other(failed(error.to_string())))?;
 
-    let suites = overlay.suites(&Suite {
+    let mut suites = overlay.suites(&Suite {
         features: target.features.clone(),
         no_default_features: target.no_default_features,
         tests: Vec::from_iter(target.name.clone().filter(|own| own != "lib")),
         lib: target.name.as_deref() == Some("lib"),
         ..Suite::default()
     });
+    if let Some(name) = target.package.as_ref().filter(|_| flags.audits_workspace) {
+        suites.retain(|suite| suite.package == *name);
+    }
     match discover(&overlay.workspace, &suites, site.options.build) {
         Ok(found) => Ok((overlay, found.models)),
         Err(BuildError::Failed { status, .. }) => Err(NoRun::Unbuilt(format!(

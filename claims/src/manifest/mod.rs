@@ -118,6 +118,8 @@ pub struct Build {
     pub no_default_features: bool,
     /// The packages that are analysed, with those that they depend on. Empty means all.
     pub packages: Vec<String>,
+    /// `true` if a test is built as by `cargo test --workspace`, and so with the features that other members turn on.
+    pub builds_workspace: bool,
     /// `true` if all features are enabled.
     pub all_features: bool,
     /// The cargo profile, unless it is the default one.
@@ -139,6 +141,9 @@ impl fmt::Display for Build {
         if !self.packages.is_empty() {
             let packages = self.packages.join("`, `");
             write!(f, ", only `{packages}` with dependencies")?;
+        }
+        if self.builds_workspace {
+            f.write_str(", tests built with all members")?;
         }
         if let Some(profile) = &self.profile {
             write!(f, ", profile `{profile}`")?;

@@ -119,8 +119,11 @@ fn target(root: &Table<'_>, defaults: &mut Defaults) -> Option<(Target, Vec<Buil
     }
     let others = table.tables("build", "`[[target.build]]`");
     let packages = table.texts("packages");
+    let builds_workspace = table.flag("workspace") == Some(true);
     let tables = std::iter::once(&table).chain(&others);
-    let builds: Vec<Build> = tables.map(|own| build(own, &packages)).collect();
+    let mut builds: Vec<Build> = tables.map(|own| build(own, &packages)).collect();
+    // Tests run only in the first build.
+    builds[0].builds_workspace = builds_workspace;
     defaults.build = builds[0].clone();
     Some((
         Target {
@@ -138,6 +141,7 @@ fn build(table: &Table<'_>, packages: &[String]) -> Build {
         cfgs: table.texts("cfg"),
         no_default_features,
         packages: packages.to_vec(),
+        builds_workspace: false,
         all_features: table.flag("all_features") == Some(true),
         profile: table.optional("profile"),
     };

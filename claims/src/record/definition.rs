@@ -84,6 +84,9 @@ fn encode_build(build: &Build) -> String {
     if !build.packages.is_empty() {
         text += &format!(", only `{}` with dependencies", build.packages.join("`, `"));
     }
+    if build.builds_workspace {
+        text += ", tests built with all members";
+    }
     if let Some(profile) = &build.profile {
         text += &format!(", profile `{profile}`");
     }

@@ -26,8 +26,9 @@ pub fn discover(
     for suite in suites {
         let package = workspace.package(&suite.package)?;
         for suite in &with_required_features(package, suite) {
-            for binary in build_checked(workspace, suite, options)? {
-                discovery.add(package, suite, list_binary(package, suite, &binary));
+            let binaries = build_checked(workspace, suite, options)?;
+            for binary in binaries.iter().filter(|it| it.package == package.id.repr) {
+                discovery.add(package, suite, list_binary(package, suite, binary));
             }
         }
     }

@@ -35,6 +35,8 @@ pub struct CargoFlags {
     pub packages: Vec<String>,
     /// The members that an audit reads, if its manifest names any. Its tests may be in others.
     pub audited_packages: Vec<String>,
+    /// `true` if an audit builds a member's tests as `cargo test --workspace` does, and not alone.
+    pub audits_workspace: bool,
     /// The features of an audit, of which a test has only those of its own member.
     pub audited_features: Vec<String>,
     /// The `--manifest-path` of an audit.
@@ -166,7 +168,7 @@ impl ModelWorkspace {
             .then_some(manifest)
     }
 
-    /// Returns the flags with which an audit builds `target`, whose member is built alone.
+    /// Returns the flags with which an audit builds `target`.
     #[doc(hidden)]
     #[must_use]
     pub fn flags_for(&self, target: &TestTarget) -> CargoFlags {
@@ -181,6 +183,13 @@ impl ModelWorkspace {
         let Some(name) = &target.package else {
             return flags;
         };
+        if flags.audits_workspace {
+            return CargoFlags {
+                packages: Vec::new(),
+                builds_together: true,
+                ..flags
+            };
+        }
         let packages = self.users_packages();
         let is_built = (packages.iter())
             .filter_map(|member| self.package(member).ok())
@@ -247,7 +256,10 @@ impl ModelWorkspace {
     ) -> Vec<String> {
         let mut target = self.with_test_features(target);
         let mut more = Vec::new();
-        if let Some(package) = &target.package {
+        if self.flags.audits_workspace && target.package.take().is_some() {
+            more.push("--workspace".to_owned());
+            more.extend(self.flags.all_features.then(|| "--all-features".to_owned()));
+        } else if let Some(package) = &target.package {
             let owners = self.feature_owners(package, &target.features);
             more.extend(owners.map(|member| format!("--package={}", spec(&member.name))));
         } else {
@@ -344,7 +356,9 @@ impl ModelWorkspace {
     #[must_use]
     pub fn with_test_features(&self, target: &TestTarget) -> TestTarget {
         let mut target = target.clone();
-        if let Some(Ok(package)) = target.package.as_ref().map(|name| self.package(name)) {
+        if !self.flags.audits_workspace
+            && let Some(Ok(package)) = target.package.as_ref().map(|name| self.package(name))
+        {
             let others = target
                 .features
                 .extract_if(.., |name| !package.features.contains_key(name));

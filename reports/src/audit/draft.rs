@@ -26,6 +26,9 @@ pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
     target += &key("path", path);
     target += &build_keys(build);
     target += &list("packages", &build.packages);
+    if build.builds_workspace {
+        target += "workspace = true\n";
+    }
     if let Some(second) = draft.fix.as_ref().and_then(|fix| fix.second_build.as_ref()) {
         target += &format!("\n[[target.build]]\n{}", build_keys(second));
     }
