@@ -184,5 +184,6 @@ fn typed_words() -> Vec<String> {
     let words = crate::arguments().into_iter().skip(1);
     words
         .map(|word| word.to_string_lossy().into_owned())
+        .filter(|word| !crate::ci::account::names_file_of_job(word))
         .collect()
 }

@@ -79,7 +79,7 @@ pub mod internal {
     pub use crate::process::notice::{FileNotice, on_file_notice};
     pub use crate::process::temporary_copy::{TEMPORARY_COPY_MARKER, take_stopped_build};
     pub use crate::protocol::abridge::StepRow;
-    pub use crate::protocol::accepted_failure::{AcceptedFailure, FailureClass};
+    pub use crate::protocol::accepted_failure::{AcceptedFailure, FailureClass, UNAVOIDABLE};
     pub use crate::protocol::exploration::Exploration;
     pub use crate::protocol::failure::{Diagnosis, Failure, FailureKind, RelatedLint, UNSCHEDULED};
     pub use crate::protocol::faults::{

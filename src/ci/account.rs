@@ -1,6 +1,6 @@
 //! The account that a command leaves for the job of which it is a part.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use interlock_reports::internal::CiPart;
 
@@ -13,6 +13,13 @@ pub(super) const FILE_VARIABLE: &str = "INTERLOCK_CI_PART";
 pub(crate) fn builds_file() -> Option<PathBuf> {
     let account = std::env::var_os(FILE_VARIABLE).filter(|_| std::env::var_os("CI").is_none())?;
     Some(PathBuf::from(account).with_file_name("builds"))
+}
+
+/// Returns `true` for an argument that names a temporary file of the job, which is gone when its log is read.
+pub(crate) fn names_file_of_job(word: &str) -> bool {
+    let account = std::env::var_os(FILE_VARIABLE).map(PathBuf::from);
+    let folder = account.as_deref().and_then(Path::parent);
+    folder.is_some_and(|folder| word.contains(&*folder.to_string_lossy()))
 }
 
 /// Saves an account in place of any earlier one, if this command is a part of a job.

@@ -136,6 +136,12 @@ impl Accepted {
                     .into_iter()
                     .find(|it| !it.is_covered_by(known))
             {
+                if symptom.is_unavoidable() {
+                    report.notes.push(format!(
+                        "{name} is accepted for its races, but now no schedule that was tried passes"
+                    ));
+                    continue;
+                }
                 let symptom = symptom.of_any_place();
                 let kinds = BTreeSet::from_iter(known.iter().map(|it| it.of_any_place()));
                 let place = match kinds.contains(&symptom) {
@@ -196,7 +202,11 @@ impl Accepted {
 pub(crate) fn failing_tests(root: &Path) -> Vec<String> {
     let accepted = Accepted::read(root, Dating::Now, FaultKinds::default());
     let tests = accepted.into_iter().flat_map(|it| it.tests);
-    let failing = tests.filter(|(_, entries)| entries.iter().any(|it| it.is_failure()));
+    let failing = tests.filter(|(_, entries)| {
+        entries
+            .iter()
+            .any(|it| it.is_failure() && it.faults.is_empty())
+    });
     failing.map(|(name, _)| name).collect()
 }
 

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use interlock_model_runner::internal::{
-    AcceptedFailure, Failure, FailureClass, FaultKinds, TestOutcome, TestResult, UNSCHEDULED,
-    Unexplored,
+    AcceptedFailure, Failure, FailureClass, FaultKinds, TestOutcome, TestResult, UNAVOIDABLE,
+    UNSCHEDULED, Unexplored,
 };
 use serde::Deserialize;
 
@@ -114,6 +114,10 @@ impl Symptom {
 
     pub(super) fn is_race(self) -> bool {
         self.kind == SymptomKind::Failure(FailureClass::Races)
+    }
+
+    pub(super) fn is_unavoidable(self) -> bool {
+        self.is_race() && self.fingerprint == Some(UNAVOIDABLE)
     }
 
     /// A failure needs its own entry. A test without a verdict is covered by any entry that needs no

@@ -198,11 +198,23 @@ fn a_job_audits_a_fix_in_the_build_of_the_workspace() {
 
     let job = scratch.run(&["ci", "--since=HEAD^", "--parts=fix,explore"]);
     job.assert_exit(0, "VERIFIED");
+    assert!(!job.err.contains("unread"), "{}", job.err);
     let (_, exploring) = job.err.split_once("==> cargo interlock test").unwrap();
     assert!(!exploring.contains("Compiling store"), "{}", job.err);
 
     let draft = ["audit", "--from-fix=HEAD", "--workspace", "--out=out"];
     scratch.run(&draft).assert_exit(0, "VERIFIED");
+    scratch.run(&["audit", "out"]).assert_exit(0, "VERIFIED");
+
+    // `--lib` would also build a library whose tests are off.
+    let till = scratch.read("till/Cargo.toml");
+    scratch
+        .write("till/Cargo.toml", format!("{till}\n[lib]\ntest = false"))
+        .write("till/src/lib.rs", "#[test]\nfn sells() { gone() }")
+        .write(
+            "store/tests/namesake.rs",
+            "#[test]\nfn sells() { panic!() }",
+        );
     scratch.run(&["audit", "out"]).assert_exit(0, "VERIFIED");
 
     // Without the key, as in an older audit, the member is built alone.
@@ -230,4 +242,62 @@ fn an_accepted_failure_refutes_no_change() {
     std::fs::remove_file(scratch.0.join("interlock-accepted.toml")).unwrap();
     scratch.git(&["commit", "--quiet", "--all", "--amend", "--no-edit"]);
     audit().assert_exit(3, "the fix is incomplete");
+}
+
+#[test]
+fn a_plain_test_of_the_workspace_needs_no_namesake_of_its_target() {
+    let scratch = shop("audit-namesake", "n.fetch_add(1, SeqCst)");
+    let gated = "[features]\ndb = []\n[[test]]\nname = 'api'\nrequired-features = ['db']";
+    let audit = "[target]\npath = '.'\nworkspace = true\n\
+        [[claim]]\nid = 'sells'\ntitle = 'It sells'\n\
+        [[claim.check]]\nkind = 'test'\ntest = 'sells'\npackage = 'store'\ntarget = 'api'";
+    scratch
+        .write(
+            "till/Cargo.toml",
+            format!("{}\n{gated}", scratch.read("till/Cargo.toml")),
+        )
+        .write("till/tests/api.rs", "")
+        .write(
+            "store/tests/api.rs",
+            "#[test]\nfn sells() { store::sell(&255.into()); panic!(\"sold out\") }",
+        )
+        .write("audit.toml", audit);
+    scratch
+        .run(&["audit", "audit.toml"])
+        .assert_exit(3, "sold out");
+}
+
+#[test]
+fn an_accepted_failure_refutes_a_fix_of_half_its_race() {
+    let scratch = shop("explore-audit-half", RACY_ADD);
+    let with_two_tests = |add: &str| {
+        let one = store(add);
+        let (_, test) = one.split_once("#[test]").unwrap();
+        let other = test
+            .replace("sells", "sells_more")
+            .replace("new(0)", "new(7)")
+            .replace(", 2)", ", 9)");
+        format!("{one}#[test]{other}")
+    };
+    scratch.write("store/src/lib.rs", with_two_tests(RACY_ADD));
+    (scratch.run(&["test", "--explore", "--accept"])).assert_exit(0, "2 accepted");
+    scratch.commit();
+    let half = format!("if n.load(SeqCst) < 7 {{ n.fetch_add(1, SeqCst); }} else {{ {RACY_ADD} }}");
+    scratch.write("store/src/lib.rs", with_two_tests(&half));
+    scratch.commit();
+
+    let audit = scratch.run(&["audit", "--from-fix=HEAD", "--workspace"]);
+    audit.assert_exit(3, "the fix is incomplete");
+}
+
+#[test]
+fn an_accepted_race_does_not_cover_a_failure_in_every_schedule() {
+    let scratch = shop("explore-accepted-always", RACY_ADD);
+    let explore = |more: &[&str]| scratch.run(&[&["test", "--explore"], more].concat());
+    explore(&["--accept"]).assert_exit(0, "1 accepted");
+
+    scratch.write("store/src/lib.rs", store(&RACY_ADD.replace("+ 1", "+ 3")));
+    explore(&[]).assert_exit(1, "but now no schedule that was tried passes");
+    explore(&["--accept"]).assert_exit(0, "1 accepted");
+    explore(&[]).assert_exit(0, "1 accepted");
 }

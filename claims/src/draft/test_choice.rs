@@ -331,7 +331,7 @@ impl FixTests {
 }
 
 impl TestRequest {
-    /// Returns `true` for an older test that is known to fail. That it still does says nothing against a change.
+    /// Returns `true` for an older test that is known to fail.
     pub(super) fn accepts_failure_of(&self, test: &FoundTest) -> bool {
         test.origin.is_older() && self.accepted.iter().any(|name| test.check.is_called(name))
     }

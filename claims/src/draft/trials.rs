@@ -76,7 +76,9 @@ pub(super) struct Session<'a> {
     in_vain: BTreeMap<usize, String>,
     /// The failure of each test that fails at the fix and has no claim, by its index.
     failing: BTreeMap<usize, String>,
-    /// The same for each test that only panics on an injected fault.
+    /// Those of them whose failure is accepted, and would otherwise refute the fix.
+    accepted: Vec<Refutation>,
+    /// The failure of each test that only panics on an injected fault.
     unready: BTreeMap<usize, String>,
     /// The explored tests that are not worth the build for a plain run.
     exhausted: BTreeSet<usize>,
@@ -92,6 +94,15 @@ pub(super) struct Candidate<'a> {
     pub(super) test: &'a FoundTest,
     pub(super) method: Method,
     pub(super) at_fix: Observed,
+}
+
+/// A test that fails with the fix as it does without.
+struct Refutation {
+    idx: usize,
+    method: Method,
+    by: Restoration,
+    /// The symptom, and the object of its race.
+    failure: (Symptom, Option<String>),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -150,6 +161,7 @@ impl DraftedFix {
             in_vain: BTreeMap::new(),
             left: Vec::new(),
             failing: BTreeMap::new(),
+            accepted: Vec::new(),
             unready: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
@@ -174,6 +186,7 @@ impl DraftedFix {
                 .extend(session.unready.extract_if(.., is_own));
         }
         session.run_until_witness(&[Stage::Recorded])?;
+        session.refute_by_accepted();
         session.finish();
         Ok(())
     }
@@ -340,7 +353,6 @@ impl<'a> Session<'a> {
         };
         let is_own = || match test.origin {
             Origin::Named => true,
-            _ if self.tests.request.accepts_failure_of(test) => false,
             _ if racing_sites(run).any(is_aimed_at) => true,
             Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
             // A change that has a bug of its own is not aimed at every older failure that passes through its code.
@@ -374,13 +386,31 @@ impl<'a> Session<'a> {
         else {
             return;
         };
-        if self.failing.remove(&candidate.idx).is_some() {
-            self.claim_incomplete(
-                candidate.test,
-                new.demand_on(&candidate.method),
-                by,
-                (symptom, raced_object(new)),
-            );
+        let refutation = Refutation {
+            idx: candidate.idx,
+            method: new.demand_on(&candidate.method),
+            by: by.clone(),
+            failure: (symptom, raced_object(new)),
+        };
+        match self.tests.request.accepts_failure_of(candidate.test) {
+            true => self.accepted.push(refutation),
+            false => self.claim_refutation(refutation),
+        }
+    }
+
+    fn claim_refutation(&mut self, refutation: Refutation) {
+        if self.failing.remove(&refutation.idx).is_some() {
+            let test = &self.tests.found[refutation.idx];
+            self.claim_incomplete(test, refutation.method, &refutation.by, refutation.failure);
+        }
+    }
+
+    /// Lets the accepted failures count if the change has fixed some bug. Any other change is not meant to end them.
+    fn refute_by_accepted(&mut self) {
+        if !self.fix.draft.claims.is_empty() {
+            for refutation in std::mem::take(&mut self.accepted) {
+                self.claim_refutation(refutation);
+            }
         }
     }
 
@@ -469,7 +499,7 @@ impl<'a> Session<'a> {
         if at_fix.status != Status::Pass {
             self.note_failure_at_fix(stage, candidate.idx, &at_fix);
             // It has passed a shorter search, so even an older test is about this fix.
-            if at_fix.status == Status::Fail && !self.tests.request.accepts_failure_of(test) {
+            if at_fix.status == Status::Fail {
                 let harder = Candidate {
                     method,
                     at_fix,

@@ -505,13 +505,14 @@ fn command(
         }
     }
     command.args(&workspace.flags.passed_on);
+    let (lib, tests) = match workspace.replaced_target(suite) {
+        Some(_) => (false, &[][..]),
+        None => (suite.lib, &suite.tests[..]),
+    };
     for (is_on, flag) in [
         (suite.no_default_features, "--no-default-features"),
-        (suite.lib, "--lib"),
-        (
-            !suite.lib && suite.tests.is_empty() && filters.is_empty(),
-            "--tests",
-        ),
+        (lib, "--lib"),
+        (!lib && tests.is_empty() && filters.is_empty(), "--tests"),
         ((options.locked || is_resolved) && !is_mirrored, "--locked"),
         (options.offline, "--offline"),
         (options.quiet, "--quiet"),
@@ -520,7 +521,7 @@ fn command(
             command.arg(flag);
         }
     }
-    for test in &suite.tests {
+    for test in tests {
         command.args(["--test", test]);
     }
     command

@@ -26,8 +26,12 @@ pub fn discover(
     for suite in suites {
         let package = workspace.package(&suite.package)?;
         for suite in &with_required_features(package, suite) {
-            let binaries = build_checked(workspace, suite, options)?;
-            for binary in binaries.iter().filter(|it| it.package == package.id.repr) {
+            let mut binaries = build_checked(workspace, suite, options)?;
+            binaries.retain(|it| it.package == package.id.repr);
+            if let Some(name) = workspace.replaced_target(suite) {
+                binaries.retain(|it| it.kind.is_called(&it.name, name));
+            }
+            for binary in &binaries {
                 discovery.add(package, suite, list_binary(package, suite, binary));
             }
         }

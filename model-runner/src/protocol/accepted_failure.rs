@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+/// The fingerprint, among those of races, of a failure that needed a race when it was accepted, and that now no schedule avoids.
+pub const UNAVOIDABLE: u32 = 1;
+
 /// The coarse kind of a failure, which does not vary with the schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FailureClass {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use cargo_metadata::camino::Utf8PathBuf;
-use cargo_metadata::{Message, PackageId};
+use cargo_metadata::{Message, PackageId, Target};
 use tempfile::NamedTempFile;
 
 use crate::build::private_run::run_privately;
@@ -21,6 +21,7 @@ use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::PrivateRuns;
 use crate::suite::platform::Platform;
+use crate::suite::target_filter::TargetKind;
 use crate::suite::test_target::TestTarget;
 
 /// The line that the test harness prints if exactly one test ran and passed.
@@ -302,10 +303,17 @@ fn test_binaries(
     workspace: &ModelWorkspace,
     target: &TestTarget,
 ) -> std::io::Result<Vec<(PackageId, Utf8PathBuf)>> {
+    let is_wanted = |own: &Target| {
+        (target.name.as_ref()).is_none_or(|name| {
+            !workspace.needs_all_tests(name) || TargetKind::of(own).is_called(&own.name, name)
+        })
+    };
     let mut built = Vec::new();
     for message in Message::parse_stream(printed) {
         match message? {
-            Message::CompilerArtifact(artifact) if artifact.profile.test => {
+            Message::CompilerArtifact(artifact)
+                if artifact.profile.test && is_wanted(&artifact.target) =>
+            {
                 built.extend(artifact.executable.map(|path| (artifact.package_id, path)));
             }
             Message::BuildFinished(_) => break,

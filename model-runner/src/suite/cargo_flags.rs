@@ -13,7 +13,7 @@ use cargo_metadata::{MetadataCommand, Package, Target};
 use interlock_source::internal::RealPath;
 
 use crate::suite::features::enabled;
-use crate::suite::target_filter::TargetFilter;
+use crate::suite::target_filter::{TargetFilter, TargetKind};
 use crate::suite::test_target::TestTarget;
 use crate::suite::{MODEL_FEATURES, ModelWorkspace, Suite, dependency_key, folder};
 
@@ -173,7 +173,7 @@ impl ModelWorkspace {
     #[must_use]
     pub fn flags_for(&self, target: &TestTarget) -> CargoFlags {
         let only_targets = TestTarget {
-            name: target.name.clone(),
+            name: (target.name.clone()).filter(|name| !self.needs_all_tests(name)),
             ..TestTarget::default()
         };
         let flags = CargoFlags {
@@ -209,6 +209,24 @@ impl ModelWorkspace {
             users_selection: is_built.then_some(UsersSelection { packages, features }),
             ..flags
         }
+    }
+
+    /// Returns `true` if an audit cannot ask cargo for the [`TestTarget`] of this name. That would also select a namesake
+    /// which `cargo test --workspace` leaves out, and which need not build.
+    pub(crate) fn needs_all_tests(&self, name: &str) -> bool {
+        let mut targets = self.packages.iter().flat_map(|member| &member.targets);
+        self.flags.audits_workspace
+            && targets.any(|target| {
+                TargetKind::of(target).is_called(&target.name, name)
+                    && !target.is_custom_build()
+                    && !(target.test && target.required_features.is_empty())
+            })
+    }
+
+    /// Returns the name of the one target of an audit's suite, if all tests are built in its place.
+    pub(crate) fn replaced_target<'s>(&self, suite: &'s Suite) -> Option<&'s str> {
+        let name = (suite.tests.first().map(String::as_str)).or(suite.lib.then_some("lib"));
+        name.filter(|name| self.flags.builds_together && self.needs_all_tests(name))
     }
 
     /// Returns the members that the command line or the audit names, or else those that cargo would choose for the
@@ -257,6 +275,7 @@ impl ModelWorkspace {
         let mut target = self.with_test_features(target);
         let mut more = Vec::new();
         if self.flags.audits_workspace && target.package.take().is_some() {
+            target.name.take_if(|name| self.needs_all_tests(name));
             more.push("--workspace".to_owned());
             more.extend(self.flags.all_features.then(|| "--all-features".to_owned()));
         } else if let Some(package) = &target.package {

@@ -52,6 +52,15 @@ impl TargetKind {
         }
     }
 
+    /// Returns `true` if an audit's check means the target of this kind and name by `wanted`.
+    pub(crate) fn is_called(self, name: &str, wanted: &str) -> bool {
+        match self {
+            TargetKind::Lib => wanted == self.word(),
+            TargetKind::Test => wanted == name && wanted != TargetKind::Lib.word(),
+            _ => false,
+        }
+    }
+
     /// Returns a target's name in a form that is unique in its package, such as `test/api`.
     pub(crate) fn qualify(self, name: &str) -> String {
         match self {

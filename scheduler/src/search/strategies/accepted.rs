@@ -4,7 +4,7 @@
 
 use super::stages::UNCOUNTED_FACTOR;
 use super::{Halt, Search};
-use crate::accepted_failure::AcceptedFailure;
+use crate::accepted_failure::{AcceptedFailure, FailureClass, UNAVOIDABLE};
 use crate::explore_request::FURTHER_FAILURES_MAX;
 use crate::json::Value;
 use crate::search::executor::budget::{Spent, Stage};
@@ -157,14 +157,27 @@ impl Search<'_> {
     /// Lists the races that are not accepted yet. Returns a failure of the first, unless this search accepts it.
     fn find_new_races(&mut self, failed: &Run) -> Option<Run> {
         let suspects = std::mem::take(&mut self.suspects);
-        // A failure that no order avoids has no race.
-        if suspects.is_empty() || self.oracle.control.is_none() {
+        if suspects.is_empty() {
             return None;
+        }
+        if self.oracle.control.is_none() {
+            return self.note_unavoidable(failed);
         }
         failure::begin_report(&mut self.oracle, failed, self.totals.n_truncated);
         let new = suspects.new_races(&mut self.oracle);
         self.oracle.new_races = Vec::from_iter(new.fingerprints);
         self.oracle.n_untraced_failures = new.n_untraced;
         new.first.filter(|_| !self.settings.search.accepts_all)
+    }
+
+    /// A failure that no order avoids has no race. So it is another bug than the listed ones, even in the same assertion.
+    fn note_unavoidable(&mut self, failed: &Run) -> Option<Run> {
+        let request = &self.settings.search;
+        let entries = AcceptedFailure::all_of(FailureClass::Races, &[UNAVOIDABLE], &[]);
+        if !request.lists_races() || entries.iter().all(|it| it.is_among(&request.accepted)) {
+            return None;
+        }
+        self.oracle.new_races = vec![UNAVOIDABLE];
+        (!request.accepts_all).then(|| failed.clone())
     }
 }
