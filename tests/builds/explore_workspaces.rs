@@ -301,3 +301,26 @@ fn an_accepted_race_does_not_cover_a_failure_in_every_schedule() {
     explore(&["--accept"]).assert_exit(0, "1 accepted");
     explore(&[]).assert_exit(0, "1 accepted");
 }
+
+#[test]
+fn an_accepted_race_refutes_no_fix_of_another_one_in_its_function() {
+    let scratch = shop("explore-audit-other-race", RACY_ADD);
+    let with_hits = |add: &str| {
+        let hit = "if n.load(SeqCst) > 7 { HITS.store(HITS.load(SeqCst) + 1, SeqCst) }";
+        let one = store(&format!("{add};\n    {hit}"));
+        let (_, test) = one.split_once("#[test]").unwrap();
+        let other = (test.replace("sells", "hits").replace("new(0)", "new(7)"))
+            .replace("n.into_inner()", "HITS.load(SeqCst)");
+        format!("{one}static HITS: AtomicU8 = AtomicU8::new(0);\n#[test]{other}")
+    };
+    scratch.write("store/src/lib.rs", with_hits(RACY_ADD));
+    (scratch.run(&["test", "--explore", "--accept"])).assert_exit(0, "2 accepted");
+    scratch.commit();
+    scratch.write("store/src/lib.rs", with_hits("n.fetch_add(1, SeqCst)"));
+    scratch.commit();
+
+    let audit = scratch.run(&["audit", "--from-fix=HEAD", "--workspace"]);
+    audit
+        .assert_exit(0, "VERIFIED     sells-passes")
+        .assert_exit(0, "not verified (1 test failed with the fix");
+}

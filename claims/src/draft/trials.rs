@@ -101,8 +101,8 @@ struct Refutation {
     idx: usize,
     method: Method,
     by: Restoration,
-    /// The symptom, and the object of its race.
-    failure: (Symptom, Option<String>),
+    symptom: Symptom,
+    at_fix: Observed,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -345,15 +345,9 @@ impl<'a> Session<'a> {
     /// Returns `true` if a run at the fix has failed, and the test is about that fix.
     fn may_refute(&self, stage: Stage, test: &FoundTest, run: &Observed) -> bool {
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
-        let is_known_race =
-            raced_object(run).is_some_and(|it| self.raced.values().any(|known| *known == it));
-        let is_aimed_at = |site: &Site| {
-            watches()
-                .any(|watch| watch.has_written(site) || (is_known_race && watch.has_site(site)))
-        };
         let is_own = || match test.origin {
             Origin::Named => true,
-            _ if racing_sites(run).any(is_aimed_at) => true,
+            _ if self.is_aimed_at(run) => true,
             Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
             // A change that has a bug of its own is not aimed at every older failure that passes through its code.
             Origin::Saved
@@ -375,6 +369,17 @@ impl<'a> Session<'a> {
         run.status == Status::Fail && (stage != Stage::Faults || run.hangs()) && is_own()
     }
 
+    /// Returns `true` if a run races in lines that the fix has written, or in a changed function on a witness's object.
+    fn is_aimed_at(&self, run: &Observed) -> bool {
+        let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
+        let is_known_race =
+            raced_object(run).is_some_and(|it| self.raced.values().any(|known| *known == it));
+        racing_sites(run).any(|site| {
+            watches()
+                .any(|watch| watch.has_written(site) || (is_known_race && watch.has_site(site)))
+        })
+    }
+
     /// Claims a test that fails with the fix as it does without.
     fn refute(&mut self, candidate: &Candidate<'_>, by: &Restoration, [old, new]: [&Observed; 2]) {
         let [before, after] = [old, new].map(|run| Side {
@@ -390,7 +395,8 @@ impl<'a> Session<'a> {
             idx: candidate.idx,
             method: new.demand_on(&candidate.method),
             by: by.clone(),
-            failure: (symptom, raced_object(new)),
+            symptom,
+            at_fix: new.clone(),
         };
         match self.tests.request.accepts_failure_of(candidate.test) {
             true => self.accepted.push(refutation),
@@ -401,14 +407,17 @@ impl<'a> Session<'a> {
     fn claim_refutation(&mut self, refutation: Refutation) {
         if self.failing.remove(&refutation.idx).is_some() {
             let test = &self.tests.found[refutation.idx];
-            self.claim_incomplete(test, refutation.method, &refutation.by, refutation.failure);
+            let failure = (refutation.symptom, raced_object(&refutation.at_fix));
+            self.claim_incomplete(test, refutation.method, &refutation.by, failure);
         }
     }
 
-    /// Lets the accepted failures count if the change has fixed some bug. Any other change is not meant to end them.
+    /// Lets the accepted failures count at which a proven fix is aimed. Any other change is not meant to end them.
     fn refute_by_accepted(&mut self) {
+        let mut accepted = std::mem::take(&mut self.accepted);
+        accepted.retain(|it| self.is_aimed_at(&it.at_fix));
         if !self.fix.draft.claims.is_empty() {
-            for refutation in std::mem::take(&mut self.accepted) {
+            for refutation in accepted {
                 self.claim_refutation(refutation);
             }
         }
