@@ -51,8 +51,8 @@ pub(crate) fn run(args: &CiArgs) -> anyhow::Result<Outcome> {
     let plan = Plan::of(args, folder.path())?;
 
     let (mut results, mut failures) = (Vec::new(), Vec::new());
-    let steps = (plan.parts.iter())
-        .flat_map(|part| plan.steps(*part).into_iter().map(|step| (*part, step)));
+    let steps = (plan.running_order().into_iter())
+        .flat_map(|part| plan.steps(part).into_iter().map(move |step| (part, step)));
     for (idx, (part, step)) in steps.enumerate() {
         let (status, account) = match step {
             Step::Skip(status, why) => (status, CiPart::of_line(&why)),
@@ -65,21 +65,23 @@ pub(crate) fn run(args: &CiArgs) -> anyhow::Result<Outcome> {
                     false => status_of(&plan, part, outcome),
                 };
                 if matches!(status, CiStatus::Failed | CiStatus::Incomplete) {
-                    failures.push((outcome, words));
+                    failures.push((outcome, part, words));
                 }
                 (status, account)
             }
         };
-        results.push(CiResult {
+        let result = CiResult {
             name: part.name(),
             status,
             part: account,
-        });
+        };
+        results.push((part, result));
     }
 
+    results.sort_by_key(|(part, _)| *part);
     let job = CiJob {
         workspace: plan.workspace.clone(),
-        parts: results,
+        parts: results.into_iter().map(|(_, result)| result).collect(),
     };
     let manifest = path_in_repository(&plan.root, "Cargo.toml").unwrap_or("Cargo.toml".to_owned());
     print_stderr_lines("");
@@ -95,9 +97,9 @@ pub(crate) fn run(args: &CiArgs) -> anyhow::Result<Outcome> {
     }));
     written.into_iter().collect::<anyhow::Result<()>>()?;
 
-    let Some((outcome, words)) = failures
+    let Some((outcome, _, words)) = failures
         .into_iter()
-        .min_by_key(|(outcome, _)| outcome.rank())
+        .min_by_key(|(outcome, part, _)| (outcome.rank(), *part))
     else {
         return Ok(Outcome::Clean);
     };

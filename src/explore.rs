@@ -133,6 +133,7 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
     if leaves_out_doctests(request, &built, &report) {
         selection_notes.push("without doctests".to_owned());
     }
+    crate::ci::account::save_unfixed_tests(&accepted.unfixed(&report, &selection.unaffected));
     crate::ci::account::save(|| CiPart::of_explored(&report, &selection_notes, &path));
     printer.finish(&report)?;
     written?;
@@ -179,6 +180,7 @@ fn search(
         reach: reach.clone(),
         accepted: accepted.failures(),
         accepts_all: request.explore.accept,
+        omits_accepted_steps: !printer.shows_accepted_failures(),
         ..search_options(request, built, selection, regressions, &mut notes)?
     };
     let mut report = new_report(request, built, selection, notes);

@@ -28,6 +28,8 @@ pub(super) struct Change {
     pub(super) cargo_files: Vec<String>,
     /// The Rust files that are added, changed or removed.
     pub(super) files: Vec<ChangedFile>,
+    /// `true` if a changed file is neither Rust nor Markdown.
+    pub(super) has_other_input: bool,
 }
 
 /// A Rust file that a change touches.
@@ -64,6 +66,8 @@ impl Change {
         Ok(Change {
             repository: repository.to_owned(),
             files: names.map(file).collect(),
+            has_other_input: (listed.split_terminator('\0'))
+                .any(|name| !is_rust(Path::new(name)) && !name.ends_with(".md")),
             cargo_files: listed
                 .split('\0')
                 .filter(is_for_cargo)

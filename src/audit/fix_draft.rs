@@ -18,13 +18,15 @@ use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 use super::change::{Change, ChangedFile};
 use super::decide::{analyse, analysed, load};
 use super::given_build::select_packages;
+use super::kept_tests::differ_only_in_tests;
 use super::later_tests::{LaterTest, files_naming, later_tests};
 use super::needed_build::needed_build;
 use super::reading::{Reading, adds_features};
 use super::test_builds::checks;
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
-use super::tree_files::{Extent, normalised, relative};
+use super::tree_files::{Extent, files_at, normalised, relative};
 use crate::args::PackageArgs;
+use crate::ci::account;
 use crate::ending::{print_next, typed_with_value};
 use crate::exit_code::{Outcome, UsageError};
 use crate::explore::accepted::failing_tests;
@@ -71,6 +73,8 @@ pub(super) struct FixDraft {
     pub(super) copies: TreeCopy,
     /// The tests that are worth a build.
     pub(super) tests: FixTests,
+    /// `true` if the change is one of test code alone, so that there is no old code to run a test on.
+    is_only_in_tests: bool,
     /// The schedules that once failed, in the working tree or else in the fix.
     pub(super) saved: SavedSchedules,
 }
@@ -311,12 +315,14 @@ impl FixDraft {
             spares_scripts,
             copies: reading.copies,
             tests: FixTests::default(),
+            is_only_in_tests: false,
             saved: SavedSchedules::new(),
         };
         fix.add_later_tests(&mut tree, &later)?;
         fix.read_doubted_features()?;
         fix.note_unread_uses(&tree)?;
-        if !reading.is_widened {
+        fix.is_only_in_tests = request.runs && fix.changes_only_tests()?;
+        if !reading.is_widened && !fix.is_only_in_tests {
             fix.find_tests(&tree, request, &later)?;
         }
         if let Some(outline) = fix.drafted.draft.fix.as_mut().filter(|_| !request.runs) {
@@ -406,6 +412,19 @@ impl FixDraft {
         Ok(())
     }
 
+    fn changes_only_tests(&self) -> anyhow::Result<bool> {
+        let (change, drafted) = (&self.change, &self.drafted);
+        // A package below `tests/` may be a library too.
+        let has_watch = drafted.draft.fix.iter().any(|it| !it.watches.is_empty());
+        if change.has_other_input || has_watch || drafted.whole.is_some() {
+            return Ok(false);
+        }
+        let sources_at = |commit| files_at(&change.repository, commit, Extent::Sources);
+        let (old, new) = (sources_at(&change.parent)?, sources_at(&change.id)?);
+        let names = change.files.iter().map(|file| Path::new(&file.name));
+        Ok(differ_only_in_tests((&old.files, &new.files), names))
+    }
+
     fn find_tests(
         &mut self,
         tree: &Tree,
@@ -429,6 +448,11 @@ impl FixDraft {
             asks_for_faults: request.asks_for_faults,
             saved: self.saved.clone(),
             accepted: failing_tests(&self.root),
+            // The job has explored the working tree.
+            unfixed: match tree.snapshot {
+                None => account::unfixed_tests(),
+                Some(_) => Vec::new(),
+            },
             tolerating: crate::config::load(&tree.fixed_root())?.tolerates_faults,
         };
         let files = FixFiles {
@@ -493,7 +517,7 @@ impl FixDraft {
             print_stderr(&warning);
         }
         print_stderr(&self.why_empty());
-        print_next(&if self.change.files.is_empty() {
+        print_next(&if self.change.files.is_empty() || self.is_only_in_tests {
             NextCommand::new("to find the commit", "git log --oneline -- '*.rs'")
         } else {
             let range = format!("{:.12}..HEAD", self.change.parent);
@@ -511,6 +535,12 @@ impl FixDraft {
             return format!(
                 "{range} changes no Rust file, so no audit was written\n\
                  help: name the commit that has the fix, or the whole pull request as BASE..HEAD"
+            );
+        }
+        if self.is_only_in_tests {
+            return format!(
+                "{range} changes only tests, so there is no bug to put back, and no audit was written\n\
+                 help: name the commit that has the fix too, as BASE..HEAD"
             );
         }
         let tests = match self.tests.is_empty() {

@@ -23,6 +23,7 @@ use interlock_source::internal::{
 };
 use toml::{Table, Value};
 
+use super::change::is_code;
 use super::tree_files::{Content, Files, is_rust, is_setting, normalised};
 
 const DEV: &str = "dev-dependencies";
@@ -141,6 +142,24 @@ pub(super) fn keep_only_tests(files: &mut Files, today: &Files, tests: &[&TestCh
         }
     }
     files.extend(trimmed);
+}
+
+/// Returns `true` if [`keep_tests`] would keep all that differs in the Rust files `names`.
+pub(super) fn differ_only_in_tests<'n>(
+    (then, today): (&Files, &Files),
+    mut names: impl Iterator<Item = &'n Path>,
+) -> bool {
+    let packages = packages(today);
+    let places = Vec::from_iter(packages.iter().flat_map(|own| test_places(today, own)));
+    names.all(|name| {
+        let shipped = |files: &Files| {
+            let code = with_tests_of(files.get(name)?.text()?, "");
+            let lines = code.lines().filter(|line| is_code(line));
+            Some(Vec::from_iter(lines.map(str::to_owned)))
+        };
+        places.iter().any(|place| name.starts_with(place))
+            || shipped(then).is_some_and(|old| Some(old) == shipped(today))
+    })
 }
 
 /// Lets a source file build although old code leaves items unused or without documentation.

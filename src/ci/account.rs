@@ -34,6 +34,24 @@ pub(crate) fn save(account: impl FnOnce() -> CiPart) {
     }
 }
 
+/// Tells the job's later parts the accepted tests that the change has not mended.
+pub(crate) fn save_unfixed_tests(names: &[&str]) {
+    if let Some(file) = unfixed_file() {
+        // Without the file, they search those tests again.
+        _ = std::fs::write(file, names.join("\n"));
+    }
+}
+
+/// Returns the tests that an earlier part has given to [`save_unfixed_tests`].
+pub(crate) fn unfixed_tests() -> Vec<String> {
+    let text = unfixed_file().and_then(|file| std::fs::read_to_string(file).ok());
+    Vec::from_iter(text.unwrap_or_default().lines().map(str::to_owned))
+}
+
+fn unfixed_file() -> Option<PathBuf> {
+    Some(PathBuf::from(std::env::var_os(FILE_VARIABLE)?).with_file_name("unfixed"))
+}
+
 /// Saves the error with which a command ends. The findings of an earlier account stay.
 pub(crate) fn save_error(error: &anyhow::Error) {
     save(|| {

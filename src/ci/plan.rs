@@ -44,8 +44,8 @@ const NARROWING: [&str; 4] = ["-p", "--package", "--exclude", "--manifest-path"]
 pub(super) struct Plan {
     pub(super) workspace: String,
     pub(super) root: PathBuf,
-    /// The chosen parts, in the order in which they run.
-    pub(super) parts: Vec<Part>,
+    /// The chosen parts, in the order of the summary.
+    parts: Vec<Part>,
     /// The configuration, with the arguments of the command line.
     pub(super) settings: CiSettings,
     /// `true` if the command line names the parts.
@@ -127,6 +127,17 @@ impl Plan {
             since,
             unread: folder.join("unread"),
         })
+    }
+
+    /// Returns the chosen parts in the order in which they run.
+    pub(super) fn running_order(&self) -> Vec<Part> {
+        let mut parts = self.parts.clone();
+        // The audit of the change need not search the accepted tests again, if they were explored for the same change.
+        let explored = self.since.get(&Part::Explore);
+        if explored.is_none() || explored == self.since.get(&Part::Fix) {
+            parts.sort_by_key(|part| *part == Part::Fix);
+        }
+        parts
     }
 
     /// Returns `true` if the user expects a part to have work.

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use interlock_model_runner::internal::{AcceptedFailure, Failure, FaultKinds, TestResult};
+use interlock_model_runner::internal::{
+    AcceptedFailure, Failure, FaultKinds, TestOutcome, TestResult,
+};
 use interlock_model_runner::{Discovery, FoundModel};
 use interlock_reports::internal::{ExploreReport, counted};
 
@@ -111,6 +113,21 @@ impl Accepted {
         Ok(())
     }
 
+    /// Returns the tests with an accepted failure that have shown it again without a fault, or are `unaffected` by a change.
+    pub(super) fn unfixed(&self, report: &ExploreReport, unaffected: &[FoundModel]) -> Vec<&str> {
+        let results = (report.tests.iter().filter(|it| it.is_accepted)).map(|it| &it.result);
+        let failed = results
+            .filter(|it| it.outcome == TestOutcome::Failed && it.failing_faults().is_empty());
+        let mut names = BTreeSet::from_iter(failed.map(|it| it.run.name.clone()));
+        names.extend(unaffected.iter().map(|test| test.id.full_name()));
+        let accepted = self
+            .tests
+            .iter()
+            .filter(|(_, entries)| has_failure(entries));
+        let unfixed = accepted.filter(|(name, _)| names.contains(*name));
+        unfixed.map(|(name, _)| name.as_str()).collect()
+    }
+
     fn has(&self, result: &TestResult) -> bool {
         let symptoms = Symptom::of(result, self.faults);
         self.tests.get(&result.run.name).is_some_and(|known| {
@@ -202,12 +219,13 @@ impl Accepted {
 pub(crate) fn failing_tests(root: &Path) -> Vec<String> {
     let accepted = Accepted::read(root, Dating::Now, FaultKinds::default());
     let tests = accepted.into_iter().flat_map(|it| it.tests);
-    let failing = tests.filter(|(_, entries)| {
-        entries
-            .iter()
-            .any(|it| it.is_failure() && it.faults.is_empty())
-    });
+    let failing = tests.filter(|(_, entries)| has_failure(entries));
     failing.map(|(name, _)| name).collect()
+}
+
+/// Returns `true` if an entry accepts a failure that needs no fault.
+fn has_failure(entries: &[Symptom]) -> bool {
+    (entries.iter()).any(|it| it.is_failure() && it.faults.is_empty())
 }
 
 /// Updates a test's entries. Those that need other faults than the `enabled` ones stay as they are.

@@ -71,6 +71,10 @@ impl Printer {
         })
     }
 
+    pub(super) fn shows_accepted_failures(&self) -> bool {
+        self.style.verbose || !self.documents.is_empty()
+    }
+
     pub(super) fn start(&mut self, report: &ExploreReport, n_tests: usize) {
         self.n_tests = n_tests;
         self.show(&explore_start(report, n_tests));

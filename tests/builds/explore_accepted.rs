@@ -31,14 +31,18 @@ fn an_accepted_failure_stays_accepted_if_its_repetition_passes() {
     run.assert_exit(0, "1 accepted");
     std::fs::remove_file(package.0.join("interlock-regressions.toml")).unwrap();
 
-    let (run, n_executions) = explore(&package, |_| "no", &[]);
-    run.assert_exit(0, "1 accepted");
+    let [n_unshown, n_executions] = [&[][..], &["--verbose"]].map(|more| {
+        let (run, n_executions) = explore(&package, |_| "no", more);
+        run.assert_exit(0, "1 accepted");
+        n_executions
+    });
     assert!(n_executions > 4, "the failure is examined");
+    assert!(n_unshown < n_executions, "but only if it is shown");
     for passing in 1..n_executions.min(12) {
         let (run, _) = explore(
             &package,
             |number| if number == passing { "yes" } else { "no" },
-            &[],
+            &["--verbose"],
         );
         run.assert_exit(0, "1 accepted");
     }

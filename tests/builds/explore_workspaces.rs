@@ -1,6 +1,6 @@
 //! Tests of what exploring meets in a server's workspace: several members, and io_uring.
 
-use super::harness::Scratch;
+use super::harness::{Run, Scratch};
 
 const RACE: &str = "
 fn race() {
@@ -199,8 +199,8 @@ fn a_job_audits_a_fix_in_the_build_of_the_workspace() {
     let job = scratch.run(&["ci", "--since=HEAD^", "--parts=fix,explore"]);
     job.assert_exit(0, "VERIFIED");
     assert!(!job.err.contains("unread"), "{}", job.err);
-    let (_, exploring) = job.err.split_once("==> cargo interlock test").unwrap();
-    assert!(!exploring.contains("Compiling store"), "{}", job.err);
+    let (_, auditing) = job.err.split_once("==> cargo interlock audit").unwrap();
+    assert!(!auditing.contains("Compiling store"), "{}", job.err);
 
     let draft = ["audit", "--from-fix=HEAD", "--workspace", "--out=out"];
     scratch.run(&draft).assert_exit(0, "VERIFIED");
@@ -288,6 +288,58 @@ fn an_accepted_failure_refutes_a_fix_of_half_its_race() {
 
     let audit = scratch.run(&["audit", "--from-fix=HEAD", "--workspace"]);
     audit.assert_exit(3, "the fix is incomplete");
+    let job = scratch.run(&["ci", "--since=HEAD^", "--parts=fix,explore"]);
+    assert!(job.out.contains("incomplete"), "{}", job.out);
+}
+
+#[test]
+fn a_job_searches_an_accepted_test_again_only_if_it_passes() {
+    let scratch = shop("explore-audit-once", RACY_ADD);
+    scratch.write(
+        "interlock-accepted.toml",
+        "version = 1\n[tests]\n\"store/lib::sells\" = [\"fails\", \"races\"]\n",
+    );
+    (scratch.run(&["test", "--explore", "--accept"])).assert_exit(0, "1 accepted");
+    scratch.commit();
+    let job_for = |add: &str, more: &[&str]| {
+        scratch.write("store/src/lib.rs", store(add));
+        scratch.commit();
+        scratch.run(&[&["ci", "--since=HEAD^", "--parts=fix,explore"], more].concat())
+    };
+    let is_searched = |job: &Run| job.err.contains("trying 1 test with and without the fix");
+
+    let job = job_for("let sold = n.load(SeqCst); n.store(sold + 1, SeqCst)", &[]);
+    job.assert_exit(0, "skipped 1 accepted test");
+    assert!(!is_searched(&job), "{}", job.err);
+    // A test that another change does not reach may still be a witness of this one.
+    let job = job_for("n.fetch_add(1, SeqCst)", &["--since=explore=HEAD"]);
+    job.assert_exit(0, "VERIFIED");
+    let job = scratch.run(&["ci", "--since=HEAD^", "--parts=fix,explore"]);
+    job.assert_exit(0, "VERIFIED");
+    assert!(is_searched(&job), "{}", job.err);
+}
+
+#[test]
+fn a_change_of_tests_alone_is_built_for_no_audit() {
+    let scratch = shop("audit-only-tests", RACY_ADD);
+    let one = store(RACY_ADD);
+    let (_, test) = one.split_once("#[test]").unwrap();
+    let audit_with = |name: &str, data: &str| {
+        let added = format!("#[test]{}", test.replace("sells", name));
+        scratch.write("store/src/lib.rs", format!("{one}{added}"));
+        scratch.write("store/limits.txt", data);
+        scratch.write("store/tests/more.rs", format!("#[test] fn {name}() {{}}"));
+        scratch.commit();
+        scratch.run(&["audit", "--from-fix=HEAD", "--workspace"])
+    };
+    scratch.write("store/limits.txt", "1").commit();
+
+    let audit = audit_with("sells_more", "1");
+    audit.assert_exit(4, "changes only tests");
+    assert!(!audit.err.contains("building"), "{}", audit.err);
+    // Any other file may be what the fix has changed.
+    let audit = audit_with("sells_again", "2");
+    assert!(audit.err.contains("building the tests"), "{}", audit.err);
 }
 
 #[test]

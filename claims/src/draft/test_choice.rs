@@ -74,6 +74,8 @@ pub struct TestRequest {
     pub saved: SavedSchedules,
     /// The full names of the tests whose failures are accepted.
     pub accepted: Vec<String>,
+    /// Those of them that are known to fail with the fix too, or not to execute it.
+    pub unfixed: Vec<String>,
     /// The names in `tolerate-faults`.
     pub tolerating: Vec<String>,
 }
@@ -334,6 +336,11 @@ impl TestRequest {
     /// Returns `true` for an older test that is known to fail.
     pub(super) fn accepts_failure_of(&self, test: &FoundTest) -> bool {
         test.origin.is_older() && self.accepted.iter().any(|name| test.check.is_called(name))
+    }
+
+    /// Returns `true` for a test with a saved schedule that can only refute a fix which something else has proven.
+    pub(super) fn is_no_witness(&self, test: &FoundTest) -> bool {
+        test.origin == Origin::Saved && self.unfixed.iter().any(|name| test.check.is_called(name))
     }
 
     pub(super) fn schedules_of(&self, test: &FoundTest) -> impl Iterator<Item = &String> {

@@ -112,6 +112,8 @@ enum Stage {
     Reaching,
     Recorded,
     Faults,
+    /// The search of the accepted tests that are known to be no witnesses.
+    Accepted,
 }
 
 impl DraftedFix {
@@ -186,7 +188,7 @@ impl DraftedFix {
                 .extend(session.unready.extract_if(.., is_own));
         }
         session.run_until_witness(&[Stage::Recorded])?;
-        session.refute_by_accepted();
+        session.refute_by_accepted()?;
         session.finish();
         Ok(())
     }
@@ -250,6 +252,7 @@ impl<'a> Session<'a> {
     fn takes_part(&self, stage: Stage, idx: usize) -> bool {
         let (test, explores) = (&self.tests.found[idx], self.tests.request.explores);
         !self.unusable.contains(&idx)
+            && self.tests.request.is_no_witness(test) == (stage == Stage::Accepted)
             && match stage {
                 Stage::Explored => explores && test.origin != Origin::Reaching,
                 Stage::Plain => !test.origin.is_older() && !self.exhausted.contains(&idx),
@@ -258,6 +261,7 @@ impl<'a> Session<'a> {
                 }
                 Stage::Recorded => !test.origin.is_older() && self.fix.changes_locks,
                 Stage::Faults => explores && self.tests.wants_faults(test),
+                Stage::Accepted => true,
             }
     }
 
@@ -280,7 +284,7 @@ impl<'a> Session<'a> {
     fn method(&self, stage: Stage, test: &FoundTest) -> Method {
         let (check, request) = (test.check.clone(), &self.tests.request);
         match stage {
-            Stage::Explored | Stage::Reaching => Method::OverlaidTest(check),
+            Stage::Explored | Stage::Reaching | Stage::Accepted => Method::OverlaidTest(check),
             Stage::Plain => Method::Test(check),
             Stage::Recorded => Method::RecordedTest(check),
             Stage::Faults => {
@@ -413,14 +417,24 @@ impl<'a> Session<'a> {
     }
 
     /// Lets the accepted failures count at which a proven fix is aimed. Any other change is not meant to end them.
-    fn refute_by_accepted(&mut self) {
+    fn refute_by_accepted(&mut self) -> Result<(), TrialError> {
+        if self.fix.draft.claims.is_empty() {
+            let FixTests { found, request, .. } = self.tests;
+            let n_tests = found.iter().filter(|it| request.is_no_witness(it)).count();
+            let why = "that the job has not seen to pass with the change";
+            self.fix.draft.left_out(n_tests, "accepted test", why);
+            if let Some(outline) = &mut self.fix.draft.fix {
+                outline.n_untried_older_tests += n_tests;
+            }
+            return Ok(());
+        }
+        self.run(Stage::Accepted)?;
         let mut accepted = std::mem::take(&mut self.accepted);
         accepted.retain(|it| self.is_aimed_at(&it.at_fix));
-        if !self.fix.draft.claims.is_empty() {
-            for refutation in accepted {
-                self.claim_refutation(refutation);
-            }
+        for refutation in accepted {
+            self.claim_refutation(refutation);
         }
+        Ok(())
     }
 
     /// Notes a test that does not pass at the fix. Once it has failed there, no later stage may claim it.
@@ -618,7 +632,7 @@ impl<'a> Session<'a> {
 impl Stage {
     fn manner(self) -> &'static str {
         match self {
-            Stage::Explored | Stage::Reaching => "under many schedules",
+            Stage::Explored | Stage::Reaching | Stage::Accepted => "under many schedules",
             Stage::Plain => "in an ordinary run",
             Stage::Recorded => "in a recorded run",
             Stage::Faults => "with injected faults",

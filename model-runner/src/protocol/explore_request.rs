@@ -55,6 +55,8 @@ pub(crate) struct ExploreRequest {
     pub(crate) accepted: Vec<AcceptedFailure>,
     /// `true` if it goes on after any failure, and reports them all.
     pub(crate) accepts_all: bool,
+    /// `true` if a failure that was accepted before is reported without its steps and story.
+    pub(crate) omits_accepted_steps: bool,
     /// `true` if the first execution lists the statics, variables and files that it uses.
     pub(crate) lists_uses: bool,
     /// `true` if that execution is the only one, and notes which changed functions it enters.
@@ -83,6 +85,7 @@ impl Display for ExploreRequest {
         write_field(f, "all_failures", [self.all_failures])?;
         write_field(f, "accepted", &self.accepted)?;
         write_field(f, "accepts_all", [self.accepts_all])?;
+        write_field(f, "omits_accepted_steps", [self.omits_accepted_steps])?;
         write_field(f, "lists_uses", [self.lists_uses])?;
         write_field(f, "only_surveys", [self.is_dry_run])?;
         write_field(f, "changes", &self.changes)?;
@@ -130,6 +133,7 @@ impl ExploreRequest {
             "all_failures" => self.all_failures = value.parse().ok()?,
             "accepted" => self.accepted.push(AcceptedFailure::parse(value)?),
             "accepts_all" => self.accepts_all = value.parse().ok()?,
+            "omits_accepted_steps" => self.omits_accepted_steps = value.parse().ok()?,
             "lists_uses" => self.lists_uses = value.parse().ok()?,
             "only_surveys" => self.is_dry_run = value.parse().ok()?,
             "changes" => self.changes = Some(value.to_owned()),
@@ -178,6 +182,7 @@ mod tests {
                 ["0 7", "1 8 io io", "2 any"].map(|it| AcceptedFailure::parse(it).unwrap()),
             ),
             accepts_all: true,
+            omits_accepted_steps: true,
             is_dry_run: true,
             changes: Some("a file".to_owned()),
             follows: Some(("src/a b.rs".to_owned(), "Pool::drop".to_owned())),

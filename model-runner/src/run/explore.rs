@@ -50,6 +50,8 @@ pub struct ExploreOptions {
     pub accepted: BTreeMap<String, Vec<AcceptedFailure>>,
     /// `true` if a search goes on after any failure.
     pub accepts_all: bool,
+    /// `true` if nobody reads the steps of a failure that was accepted before.
+    pub omits_accepted_steps: bool,
     /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
     pub follows: Option<(String, String)>,
     /// The dry runs that `--since` has made, which the search for pairs reuses.
@@ -269,6 +271,7 @@ impl ExploreOptions {
             faults: self.faults.ids().into_iter().map(str::to_owned).collect(),
             accepted: self.accepted.get(&model.name).cloned().unwrap_or_default(),
             accepts_all: self.accepts_all,
+            omits_accepted_steps: self.omits_accepted_steps,
             // Its line says whether the first execution passes this time.
             lists_uses: self.lists_uses || self.reach.failed.contains(test),
             all_failures: self.all_failures,

@@ -59,6 +59,14 @@ pub(crate) fn report(
             (output, signature, Vec::from_iter(all.into_iter().flatten()))
         }
     };
+    if is_accepted && oracle.runs.settings.search.omits_accepted_steps {
+        let mut table = Table {
+            signature,
+            ..Table::default()
+        };
+        table.fingerprints.extend(fingerprints);
+        return write(oracle, &run, &first_output, table);
+    }
     begin_report(oracle, &run, n_truncated);
     let cut = match origin {
         Origin::Search => simplify(oracle, &mut run, signature).err(),
