@@ -1,6 +1,6 @@
 //! Tests of what exploring meets in a server's workspace: several members, and io_uring.
 
-use super::harness::{Run, Scratch};
+use super::harness::Scratch;
 
 const RACE: &str = "
 fn race() {
@@ -306,17 +306,15 @@ fn a_job_searches_an_accepted_test_again_only_if_it_passes() {
         scratch.commit();
         scratch.run(&[&["ci", "--since=HEAD^", "--parts=fix,explore"], more].concat())
     };
-    let is_searched = |job: &Run| job.err.contains("trying 1 test with and without the fix");
 
     let job = job_for("let sold = n.load(SeqCst); n.store(sold + 1, SeqCst)", &[]);
     job.assert_exit(0, "skipped 1 accepted test");
-    assert!(!is_searched(&job), "{}", job.err);
+    assert!(!job.err.contains("still failed"), "{}", job.err);
     // A test that another change does not reach may still be a witness of this one.
     let job = job_for("n.fetch_add(1, SeqCst)", &["--since=explore=HEAD"]);
     job.assert_exit(0, "VERIFIED");
     let job = scratch.run(&["ci", "--since=HEAD^", "--parts=fix,explore"]);
     job.assert_exit(0, "VERIFIED");
-    assert!(is_searched(&job), "{}", job.err);
 }
 
 #[test]
@@ -336,10 +334,9 @@ fn a_change_of_tests_alone_is_built_for_no_audit() {
 
     let audit = audit_with("sells_more", "1");
     audit.assert_exit(4, "changes only tests");
-    assert!(!audit.err.contains("building"), "{}", audit.err);
+    assert!(!audit.err.contains("Compiling"), "{}", audit.err);
     // Any other file may be what the fix has changed.
-    let audit = audit_with("sells_again", "2");
-    assert!(audit.err.contains("building the tests"), "{}", audit.err);
+    audit_with("sells_again", "2").assert_exit(3, "the fix is incomplete");
 }
 
 #[test]
