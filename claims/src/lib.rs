@@ -98,7 +98,8 @@ pub mod internal {
     pub use crate::draft::upgrade::Upgrade;
     pub use crate::events::Role;
     pub use crate::events::changed_code::{
-        FileVersions, callers_of, changed_code, concurrent_functions, function_lines, is_named_in,
+        FileVersions, callers_of, changed_code, concurrent_functions, edited_code, function_lines,
+        is_named_in,
     };
     pub use crate::execution::{
         Execution, ExecutionKind, ExecutionResult, Recorder, Recording, SavedSchedules,

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use anyhow::Context;
 use interlock_claims::internal::{
-    FileVersions, callers_of, changed_code, concurrent_functions, function_lines, is_named_in,
+    FileVersions, callers_of, changed_code, concurrent_functions, edited_code, function_lines,
+    is_named_in,
 };
 use interlock_lints::internal::SourceLines;
 use interlock_model_runner::internal::Reach;
@@ -186,13 +187,15 @@ impl ChangedCode {
         Ok(first.map(|at| self.functions[*at].file.clone()))
     }
 
-    /// Returns the changed concurrent functions that no test has executed.
+    /// Returns the edited concurrent functions that no test has executed.
     pub(super) fn unreached(self, reach: &Reach) -> Vec<UnreachedFunction> {
         let is_reached = |at: &usize| reach.tests.values().any(|test| test.functions.contains(at));
+        let edited = edited_code(&versions(&self.texts));
         let code = Vec::from_iter(
             (0..self.functions.len())
                 .filter(|at| !is_reached(at))
-                .map(|at| &self.functions[at]),
+                .map(|at| &self.functions[at])
+                .filter(|code| edited.contains(code)),
         );
         if code.is_empty() {
             return Vec::new();

@@ -72,6 +72,21 @@ mod tests {
 }
 
 #[test]
+fn a_test_that_is_only_slow_without_the_fix_does_not_hang() {
+    let scratch = Scratch::with_warm_target("fix-slow");
+    let flush = |n_sleeps: u32| {
+        format!(
+            "pub fn flush() {{ for _ in 0..{n_sleeps} {{ std::thread::sleep(std::time::Duration::from_millis(20)) }} }}"
+        )
+    };
+    let test = "#[test] fn flushes() { std::thread::spawn(flush).join().unwrap() }";
+    scratch.package(&flush(850)).commit();
+    scratch.package(&format!("{}\n{test}", flush(1))).commit();
+
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "it passes before the fix too");
+}
+
+#[test]
 fn a_named_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
     let scratch = Scratch::with_warm_target("fix-module");
     let features = format!("{PACKAGE}[workspace]\n[features]\nextra = []\n");

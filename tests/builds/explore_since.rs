@@ -62,6 +62,10 @@ fn only_the_tests_that_execute_a_change_are_explored() {
     let run = since_head(&shop, &SHOP.replace("-= 2", "-= 1").replace("hello", "hi"));
     run.assert_exit(0, "src/lib.rs:9: `sample::refund` is concurrent and has changed, but no test was seen to execute it");
     assert!(!run.out.contains("greeting"), "{}", run.out);
+    // This one may shadow a type of `refund`, which is therefore looked for, but has not changed.
+    let run = since_head(&shop, &format!("{SHOP}\npub enum Lock {{ Mutex }}"));
+    run.assert_exit(0, "test two_sales ... ok");
+    assert!(!run.out.contains("has changed"), "{}", run.out);
 
     let action = step(
         "Run the job",

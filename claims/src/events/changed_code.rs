@@ -120,6 +120,24 @@ pub fn changed_code<'f>(
     Ok(changed)
 }
 
+/// Returns the part of the changed code that a reader would call changed: the edited items, and the users of an edited
+/// value or macro. An edited type is left out, because most of a crate may name a type that contains it.
+#[must_use]
+pub fn edited_code(files: &[FileVersions<'_>]) -> Vec<SourceLines> {
+    let (mut edited, mut names) = (Vec::new(), BTreeSet::new());
+    for file in files.iter().filter(|file| file.text != file.old_text) {
+        let (old_items, items) = (compared_items(file.old_text), compared_items(file.text));
+        for item in items.iter().filter(|item| !has_like(&old_items, item)) {
+            edited.push(lines_of(file, item));
+            if let ("const" | "static" | "macro_rules", name) = head(item) {
+                names.insert(name.to_owned());
+            }
+        }
+    }
+    edited.extend(users_of(names, files));
+    edited
+}
+
 /// Returns the items of a text. One whose macro may read its documentation has that among its attributes.
 fn compared_items(text: &str) -> Vec<WrittenItem<'_>> {
     let is_foreign_derive = |attribute: &&str| {
@@ -564,6 +582,22 @@ fn share() { Arc::new(1); }";
         assert_eq!(lines(types, &wider), [1, 2, 3]);
         assert_eq!(changed("", "mod older;"), Err("a.rs".to_owned()));
         assert_eq!(changed("mod guard;", ""), Err("a.rs".to_owned()));
+    }
+
+    #[test]
+    fn an_edited_value_edits_its_users_and_an_edited_type_does_not() {
+        let old_text = "struct Limits(u8);\nconst N: u8 = 1;\nfn f(_: Limits) {}\nfn g() { N }";
+        let lines = |old: &str, new: &str| {
+            let text = &old_text.replace(old, new);
+            let edited = edited_code(&[FileVersions {
+                path: "a.rs",
+                old_text,
+                text,
+            }]);
+            BTreeSet::from_iter(edited.iter().map(|it| *it.lines.start()))
+        };
+        assert_eq!(lines("(u8)", "(u16)"), BTreeSet::from([1]));
+        assert_eq!(lines("= 1", "= 2"), BTreeSet::from([2, 4]));
     }
 
     #[test]

@@ -20,7 +20,7 @@ use super::model_runs::Models;
 use super::test_runs::{Request, Tests};
 use super::{Environment, NoRun, Observed, Recorder, instrumented_build};
 use crate::base::built_files::file_digests;
-use crate::{ControlMode, Method, Restoration, RestoredBug};
+use crate::{ControlMode, Method, Restoration, RestoredBug, Status, TestCheck};
 
 /// The environment variables that change how code is built, or how much a test explores.
 const VARIABLES: [&str; 6] = [
@@ -36,6 +36,9 @@ const VARIABLES: [&str; 6] = [
 /// it takes today, and at least [`TIMEOUT_MIN`].
 const TIMEOUT_FACTOR: u32 = 10;
 const TIMEOUT_MIN: Duration = Duration::from_secs(15);
+/// The least of that time for a test that has passed a search of the same code. The search skips every sleep, so the test
+/// may only be slow.
+const TIMEOUT_MIN_AFTER_PASS: Duration = Duration::from_secs(60);
 
 /// The options for building and running models and tests.
 #[derive(Clone, Debug)]
@@ -302,7 +305,20 @@ impl Runner {
             let today = methods
                 .iter()
                 .filter_map(|own| self.tests.duration(&Request::of(own)?));
-            site.timeout = today.max().map(|own| TIMEOUT_MIN.max(own * TIMEOUT_FACTOR));
+            let has_passed_search = |test: &TestCheck| {
+                let key = key_in_copy(&Method::OverlaidTest(test.clone()), bug);
+                let search = key.and_then(|key| self.in_copies.get(&key));
+                search.is_some_and(|it| it.status == Status::Pass)
+            };
+            let least = match methods
+                .iter()
+                .filter_map(|it| it.test())
+                .any(has_passed_search)
+            {
+                true => site.run.budget.clamp(TIMEOUT_MIN, TIMEOUT_MIN_AFTER_PASS),
+                false => TIMEOUT_MIN,
+            };
+            site.timeout = today.max().map(|own| least.max(own * TIMEOUT_FACTOR));
         }
         if let Ok(site) = &mut runner.site {
             site.has_bug = bug.is_some();

@@ -157,7 +157,7 @@ impl<'a> Section<'a> {
         let run = self.failed_run().filter(|_| self.page.fix.is_some())?;
         let test = &run.name;
         let plain = match run.result {
-            ExecutionResult::Hung => ("hang", format!("`{test}` does not end")),
+            ExecutionResult::Hung => ("hang", format!("`{test}` does not end in time")),
             _ if run.control.is_none() => (FAILING_TEST, format!("the test `{test}` fails")),
             _ => (
                 FAILING_TEST,
