@@ -59,13 +59,14 @@ fn only_the_tests_that_execute_a_change_are_explored() {
         .assert_exit(1, "test two_sales ... FAILED")
         .assert_exit(1, "1 not affected");
 
-    let run = since_head(&shop, &SHOP.replace("-= 2", "-= 1").replace("hello", "hi"));
-    run.assert_exit(0, "src/lib.rs:9: `sample::refund` is concurrent and has changed, but no test was seen to execute it");
-    assert!(!run.out.contains("greeting"), "{}", run.out);
-    // This one may shadow a type of `refund`, which is therefore looked for, but has not changed.
+    // `refund` names the new variant, so it is looked for, but it has not changed.
     let run = since_head(&shop, &format!("{SHOP}\npub enum Lock {{ Mutex }}"));
     run.assert_exit(0, "test two_sales ... ok");
     assert!(!run.out.contains("has changed"), "{}", run.out);
+
+    let run = since_head(&shop, &SHOP.replace("-= 2", "-= 1").replace("hello", "hi"));
+    run.assert_exit(0, "src/lib.rs:9: `sample::refund` is concurrent and has changed, but no test was seen to execute it");
+    assert!(!run.out.contains("greeting"), "{}", run.out);
 
     let action = step(
         "Run the job",
